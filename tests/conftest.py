@@ -1,4 +1,4 @@
-"""Set up all tests: disable the time limits of Hypothesis and compile the topology models."""
+"""Set up all tests: their tiers, their shared fixtures and the compiled topology models."""
 
 import gc
 import io
@@ -8,7 +8,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, is_hypothesis_test, settings
 
 from momlint.base import spreading
 from momlint.cli import main
@@ -16,6 +16,9 @@ from momlint.topology.compiling import keep
 from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
 from tests.support.budget import ALL
 from tests.support.commands import Ran, Run
+
+#: The fast tier runs this many cases of a test.
+FAST_CASES = 2
 
 # Tests of the cache turn it on, with a folder of their own.
 os.environ["MOMLINT_NO_CACHE"] = "1"
@@ -43,26 +46,24 @@ def pytest_collection():
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
-    """Apply the markers `sampled(share)` and `exhaustive(share)`."""
-    for item in _outside_sample(items, "sampled"):
-        item.add_marker(pytest.mark.slow)
-    if not ALL:
-        left_out = _outside_sample(items, "exhaustive")
-        config.hook.pytest_deselected(items=left_out)
-        deselected = set(left_out)
-        items[:] = [item for item in items if item not in deselected]
-
-
-def _outside_sample(items, marker_name):
-    """Return all but one in `share` cases of each test that has a marker."""
-    seen, others = Counter(), []
+    """Assign each case to its tier. CONTRIBUTING.md describes the tiers."""
+    cases, fast_cases, kept, left_out = Counter(), Counter(), [], []
     for item in items:
-        if marker := item.get_closest_marker(marker_name):
-            (share,) = marker.args
-            if seen[item.function] % share:
-                others.append(item)
-            seen[item.function] += 1
-    return others
+        series = item.get_closest_marker("exhaustive")
+        is_in_sample = series is None or (series.args and cases[item.function] % series.args[0] == 0)
+        cases[item.function] += 1
+        if not (ALL or is_in_sample):
+            left_out.append(item)
+            continue
+        kept.append(item)
+        if item.get_closest_marker("slow") or item.get_closest_marker("every_case"):
+            continue
+        fast_cases[item.function] += 1
+        # Hypothesis needs several seconds to start in each process.
+        if fast_cases[item.function] > FAST_CASES or is_hypothesis_test(item.function):
+            item.add_marker(pytest.mark.slow)
+    config.hook.pytest_deselected(items=left_out)
+    items[:] = kept
 
 
 @pytest.fixture

@@ -33,6 +33,7 @@ def codes(report: momlint.Report) -> list[tuple[str, str, int]]:
     return [(finding.code, finding.file, finding.span.start.line) for finding in report.findings]
 
 
+@pytest.mark.slow
 def test_a_path_and_several(capfd: pytest.CaptureFixture[str]) -> None:
     assert codes(momlint.check("bad.yaml", ignore=["MOM501"])) == [("MOM303", "bad.yaml", 21)]
     assert codes(momlint.check(Path("bad.yaml"), ignore="MOM501")) == [("MOM303", "bad.yaml", 21)]
@@ -57,6 +58,7 @@ def test_the_report_matches_the_command_line() -> None:
         assert render("json", momlint.check(".", jobs=jobs)).text == done.stdout
 
 
+@pytest.mark.slow
 def test_text_under_a_name() -> None:
     report = momlint.check_text(BLACK_HOLE, "lab/six.yaml", select=["MOM303"])
     assert codes(report) == [("MOM303", "lab/six.yaml", 21)]
@@ -66,6 +68,7 @@ def test_text_under_a_name() -> None:
     assert ("MOM101", "<text>", 2) in codes(momlint.check_text("momlint: 1\nname: \udcff\n"))
 
 
+@pytest.mark.slow
 def test_configuration_and_baselines_apply(folder: Path) -> None:
     Path("momlint.toml").write_text('ignore = ["MOM501"]\n[severity]\nMOM201 = "error"\n')
     (finding,) = momlint.check("warning.mom.yaml").findings
@@ -133,6 +136,7 @@ def test_the_api_is_typed(folder: Path) -> None:
     assert 'Argument 1 to "check" has incompatible type "int"' in done.stdout
 
 
+@pytest.mark.slow
 def test_importing_momlint_loads_nothing() -> None:
     program = (
         "import sys; before = set(sys.modules); import momlint; "
@@ -153,6 +157,7 @@ def test_importing_momlint_loads_nothing() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_json_of_the_api_fits_the_schema() -> None:
     import jsonschema
 

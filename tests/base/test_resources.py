@@ -50,12 +50,14 @@ def run(folder: Path, code: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.slow
 def test_a_wheel_reads_its_packaged_data(tmp_path: Path) -> None:
     code = "print(list(r.names('templates', '')), r.read_text('templates', 'sub/a.j2'))"
     done = run(installed(tmp_path, packed=True), code)
     assert done.stdout == "['sub/a.j2', 'z.j2'] ä\n", done.stderr
 
 
+@pytest.mark.slow
 def test_a_broken_installation_is_reported(tmp_path: Path) -> None:
     done = run(installed(tmp_path, packed=False), "r.read_text('templates', 'page.html')")
     assert "this installation of momlint has no folder 'templates'" in done.stderr

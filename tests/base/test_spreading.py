@@ -62,6 +62,7 @@ def test_a_library_call_starts_no_worker(task_seconds):
     assert set(spread([os.getpid] * 12)) == {PARENT}
 
 
+@pytest.mark.slow
 def test_a_worker_starts_no_workers_of_its_own(task_seconds):
     task_seconds(2)
     found = results(lambda _: {os.getpid(), *spread([os.getpid] * 4)}, workers=2)
@@ -82,11 +83,13 @@ def fail(number):
 
 @pytest.mark.parametrize("task", [int, die, fail])
 @pytest.mark.parametrize("workers", [2, 3])
+@pytest.mark.slow
 def test_results_keep_their_order_whatever_happens_to_the_workers(task_seconds, task, workers):
     task_seconds(2)
     assert results(task, 30, workers) == [*range(30)]
 
 
+@pytest.mark.slow
 def test_a_result_that_cannot_be_pickled_is_computed_here(task_seconds):
     task_seconds(2)
     assert [result() for result in results(lambda number: lambda: number)] == [*range(12)]
@@ -101,6 +104,7 @@ def test_a_system_that_refuses_processes_leaves_the_tasks_here(task_seconds, mon
     assert set(results(process_of)) == {PARENT}
 
 
+@pytest.mark.slow
 def test_an_error_is_raised_here_and_stops_the_workers(task_seconds, tmp_path):
     def task(number):
         (tmp_path / str(os.getpid())).touch()
@@ -112,6 +116,7 @@ def test_an_error_is_raised_here_and_stops_the_workers(task_seconds, tmp_path):
     assert [*filter(is_running, os.listdir(tmp_path))] == [str(PARENT)]
 
 
+@pytest.mark.slow
 def test_the_recording_gets_the_files_that_workers_read(task_seconds, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for number in range(12):

@@ -71,7 +71,7 @@ def agree(files: dict[str, str], folder: Path, topics: tuple[str, ...] = ()) -> 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(OVERLAYS))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_random_overlays(seed: int, tmp_path: Path) -> None:
     agree(random_overlay(seed), tmp_path)
 
@@ -121,6 +121,7 @@ def random_acl(draw: random.Random) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(examples(40)))
+@pytest.mark.exhaustive(3)
 def test_random_overlays_with_acls_and_duplicates(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     draw, files = random.Random(f"acl {seed}"), {}

@@ -36,6 +36,7 @@ def test_the_cache_keeps_the_verdict_record(check):
     assert (states(), check.hit) == (expected | {"fails": "holds"}, False)
 
 
+@pytest.mark.slow
 def test_unrelated_changes_and_new_timestamps_keep_the_result(check):
     write({"README.md": "Hello\n", "old.py": "pass\n", "logo.png": ""})
     assert "Proved" in check().out
@@ -47,6 +48,7 @@ def test_unrelated_changes_and_new_timestamps_keep_the_result(check):
     assert check.hit
 
 
+@pytest.mark.slow
 def test_an_edit_that_keeps_the_size_and_the_timestamp_is_seen(check):
     write({"c.conf": LISTENER + BRIDGE.format("x")})
     assert check().code == 0
@@ -70,8 +72,8 @@ CHANGES = {
 }
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize("change", CHANGES)
+@pytest.mark.slow
 def test_everything_that_a_run_consults_is_compared(check, change):
     before, after = CHANGES[change]
     write(before)
@@ -82,6 +84,7 @@ def test_everything_that_a_run_consults_is_compared(check, change):
     assert check() != first
 
 
+@pytest.mark.slow
 def test_a_retargeted_link_is_seen(check):
     write({".one": LISTENER, ".two": LISTENER + LOOP})
     for target, code in ((".one", 0), (".two", 1)):
@@ -90,6 +93,7 @@ def test_a_retargeted_link_is_seen(check):
         assert check().code == code
 
 
+@pytest.mark.slow
 def test_a_baseline_and_a_variable_file_are_compared(check, run):
     write({"c.conf": LISTENER + BRIDGE.format("${PEER}"), "../vars": "PEER=x\n"})
     options = "--var-file", "../vars", "--baseline", "../known.json"
@@ -103,6 +107,7 @@ def test_a_baseline_and_a_variable_file_are_compared(check, run):
     assert check.hit
 
 
+@pytest.mark.slow
 def test_the_environment_of_the_report_is_in_the_key(check, monkeypatch):
     write({"c.conf": LISTENER + LOOP})
     plain = check(), check("-f", "github")
@@ -112,6 +117,7 @@ def test_the_environment_of_the_report_is_in_the_key(check, monkeypatch):
     assert check("-f", "github") != plain[1]
 
 
+@pytest.mark.slow
 def test_no_other_module_reads_the_environment():
     """The recording does not cover variables. These modules use them only for runs or output that is not cached."""
     known = "cli", "workers", "cache", "studio", "lsp", "simulation", "git.py", "nusmv.py", "programs.py"
@@ -123,6 +129,7 @@ def test_no_other_module_reads_the_environment():
     assert {file.as_posix() for file in readers if set(known).isdisjoint(file.parts)} == {"lint/failures.py"}
 
 
+@pytest.mark.slow
 def test_only_the_tracked_state_of_ignored_files_counts_in_the_git_index(check):
     write({".gitignore": "d.conf\n", "d.conf": LISTENER})
     subprocess.run("git init -q && git add a.conf", shell=True, check=True)
@@ -134,6 +141,7 @@ def test_only_the_tracked_state_of_ignored_files_counts_in_the_git_index(check):
     assert check() != first
 
 
+@pytest.mark.slow
 def test_changed_reads_no_deployment_for_an_unrelated_file(check):
     write({"README.md": "", "compose.yaml": COMPOSE.format("hub.cfg"), "hub.cfg": LISTENER})
     check()
@@ -146,6 +154,7 @@ def test_changed_reads_no_deployment_for_an_unrelated_file(check):
     assert check("--changed", "README.md").out
 
 
+@pytest.mark.slow
 def test_a_run_that_depends_on_time_or_on_a_program_is_not_stored(check, monkeypatch):
     write({"c.conf": LISTENER + LOOP})
     assert check("--timeout", "0.000001").code == 3
@@ -156,6 +165,7 @@ def test_a_run_that_depends_on_time_or_on_a_program_is_not_stored(check, monkeyp
     assert not check.entries()
 
 
+@pytest.mark.slow
 def test_a_file_that_changes_during_the_run_or_just_before_is_not_stored(check, run, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr("momlint.base.recording.TICK_NANOSECONDS", 10**12)
@@ -185,6 +195,7 @@ def test_a_changed_installation_uses_other_entries(check, monkeypatch, tmp_path,
 
 
 @pytest.mark.parametrize("damage", [lambda data: data[:-9], lambda data: data.replace(b"Proved", b"Droved")])
+@pytest.mark.slow
 def test_a_damaged_entry_is_ignored_and_replaced(check, damage):
     check()
     for entry in check.entries():
@@ -194,6 +205,7 @@ def test_a_damaged_entry_is_ignored_and_replaced(check, damage):
         assert check.hit == hit
 
 
+@pytest.mark.slow
 def test_the_cache_can_be_moved_turned_off_or_unusable(check, run, monkeypatch):
     import momlint
 
@@ -207,6 +219,7 @@ def test_the_cache_can_be_moved_turned_off_or_unusable(check, run, monkeypatch):
     assert not check.folder.exists()
 
 
+@pytest.mark.slow
 def test_clean_and_eviction_remove_only_entries(check, run, monkeypatch):
     write({check.folder / "notes.txt": "", check.folder / "mine.momlint-cache": ""})
     own = check.entries()

@@ -49,6 +49,7 @@ def deploy(url, environment=None, **settings):
         ("nats://ann:${SECRET}@core:4222", {"environment": {"SECRET": "k7wrong"}}, "broken"),
     ],
 )
+@pytest.mark.slow
 def test_a_pipeline_logs_in(url, settings, expected):
     deploy(url, **settings)
     found = standings("edge", "core", ".")

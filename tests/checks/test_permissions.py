@@ -356,12 +356,13 @@ def write_strimzi(acls, authorization=None, config=None):
         ([*WORKER, COPIES, acl("topic", "*", "All", type="deny", host="10.0.0.1")], []),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_mirror_needs_its_group_its_storage_and_its_topics(acls, expected):
     write_strimzi(acls)
     assert codes(check()) == expected
 
 
+@pytest.mark.slow
 def test_the_advice_names_the_configured_group():
     write_strimzi([*WORKER, COPIES], config={"group.id": "own"})
     assert advice() == "allow `Read` on the group `own`"

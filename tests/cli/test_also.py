@@ -52,6 +52,7 @@ def test_wrong_usage(run: Run, folder: Path, options: list[str], said: str) -> N
     assert {path.name: path.read_bytes() for path in folder.iterdir()} == before
 
 
+@pytest.mark.slow
 def test_a_truncation_notice_is_printed_once(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.report.sarif.CAP", 1)
     ran = run("check", "bad.yaml", "--also", "sarif=a", "--also", "sarif=b", "--format", "sarif")
@@ -62,6 +63,7 @@ def test_a_truncation_notice_is_printed_once(run: Run, monkeypatch: pytest.Monke
     ("variable", "forms"),
     [("GITHUB_WORKSPACE", {"github", "sarif", "markdown"}), ("CI_PROJECT_DIR", {"gitlab", "sarif", "markdown"})],
 )
+@pytest.mark.slow
 def test_ci_formats_use_paths_from_the_repository_root(
     run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch, variable: str, forms: set[str]
 ) -> None:

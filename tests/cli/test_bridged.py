@@ -38,7 +38,7 @@ def brokers(folder: Path) -> None:
         "init --from mosquitto mqtt/north.conf mqtt/south.conf",
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_placeholder_values_reach_the_reader(run: Run, command: str) -> None:
     def result(*options: str) -> str:
         ran = run(*command.split(), *options)

@@ -131,6 +131,7 @@ def test_standard_input(run: Run) -> None:
     assert run("check", "-", stdin=GOOD.encode()).code == 0
 
 
+@pytest.mark.slow
 def test_exclude(run: Run) -> None:
     assert run("check", ".", "--exclude", "bad.yaml", "-q", "--fail-on", "error").code == 0
     assert run("check", ".", "--exclude", "good*,bad.*", "--format", "concise").out.count("\n") == 1
@@ -141,6 +142,7 @@ def test_exclude(run: Run) -> None:
 # -- which rules --
 
 
+@pytest.mark.slow
 def test_select_and_ignore(run: Run) -> None:
     assert run("check", "bad.yaml", "--ignore", "MOM3").code == 0
     assert run("check", "bad.yaml", "--select", "MOM2").code == 0
@@ -209,6 +211,7 @@ def test_wrong_options_and_commands(run: Run) -> None:
 # -- the report --
 
 
+@pytest.mark.slow
 def test_every_format_goes_to_a_file(run: Run) -> None:
     for name in ("text", "concise", "json", "sarif", "github", "gitlab", "junit", "markdown"):
         direct = run("check", "bad.yaml", "--format", name, *WITHOUT_NOTES)
@@ -250,6 +253,7 @@ def test_quiet(run: Run) -> None:
     assert "error[MOM303]" in ran.out
 
 
+@pytest.mark.slow
 def test_colours_by_the_environment(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     assert "\x1b[" not in run("check", "bad.yaml").out
     monkeypatch.setenv("FORCE_COLOR", "1")
@@ -273,6 +277,7 @@ specs:
 """
 
 
+@pytest.mark.slow
 def test_a_false_specification_is_shown_with_its_trace(run: Run) -> None:
     Path("more.mom.yaml").write_text(GOOD + SPECS)
     ran = run("check", "more.mom.yaml")
@@ -346,6 +351,7 @@ def test_a_trace_that_does_not_replay_is_not_shown(run: Run, monkeypatch: pytest
 # -- nusmv --
 
 
+@pytest.mark.slow
 def test_nusmv_decides_what_graph_decides(run: Run) -> None:
     Path("more.mom.yaml").write_text(GOOD + SPECS)
     for file, verdict in (

@@ -13,7 +13,6 @@ from momlint.report.change_records import ChangedLine, ClientChange, DeploymentC
 from tests.cli.bridged_sites import as_json, commit
 from tests.cli.client_deployments import MIRRORED, PARCELS, PLANT, SHOP, acl, edit, kafka_client
 from tests.run.changed_files import write_files
-from tests.support.budget import one_in
 from tests.support.commands import Run
 
 pytestmark = pytest.mark.usefixtures("folder")
@@ -135,7 +134,8 @@ EDITS = {
 }
 
 
-@pytest.mark.parametrize("name", one_in(6, EDITS))
+@pytest.mark.parametrize("name", EDITS)
+@pytest.mark.slow
 def test_an_edit_names_the_client_and_the_line(run: Run, name: str) -> None:
     arguments, *expected = EDITS[name]
     edit(*arguments)
@@ -183,6 +183,7 @@ def test_a_client_whose_name_gains_its_namespace_is_the_same_client(run: Run) ->
     assert (deployment["added_clients"], deployment.get("removed_clients")) == (["loader.depot"], None)
 
 
+@pytest.mark.slow
 def test_a_pull_request_with_one_cluster(run: Run, folder: Path) -> None:
     write_files(Path("deploy"), PARCELS)
     commit(folder)

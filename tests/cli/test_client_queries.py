@@ -10,7 +10,6 @@ import pytest
 from tests.cli.bridged_sites import as_json
 from tests.cli.client_deployments import MIRRORED, PARCELS, PLANT, SHOP, kafka_client
 from tests.run.changed_files import write_files
-from tests.support.budget import one_in
 from tests.support.commands import Run
 
 pytestmark = pytest.mark.usefixtures("folder")
@@ -23,6 +22,7 @@ def deploy(files: Mapping[str, str]) -> None:
     write_files(Path("deploy"), dict(files))
 
 
+@pytest.mark.slow
 def test_inspect_lists_each_client_with_its_names(run: Run) -> None:
     deploy(WITHOUT_GROUP | {"audit.yaml": kafka_client("audit", KAFKA_TOPIC="parcels.sorted")})
     lines = [" ".join(line.split()) for line in run("inspect", "deploy").out.splitlines()]
@@ -70,7 +70,8 @@ ROUTES = [
 ]
 
 
-@pytest.mark.parametrize(("files", "route", "broken"), one_in(5, ROUTES))
+@pytest.mark.parametrize(("files", "route", "broken"), ROUTES)
+@pytest.mark.slow
 def test_why_and_trace_agree_on_a_route(
     run: Run, files: Mapping[str, str], route: str, broken: tuple[str, str] | None
 ) -> None:

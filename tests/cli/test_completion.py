@@ -42,6 +42,7 @@ def offered(line: str, shell: str = "bash") -> list[str]:
     return momlint(**asked, _MOMLINT_COMPLETE=f"complete_{shell}").split("\n")[:-1]
 
 
+@pytest.mark.slow
 def test_options_commands_and_codes() -> None:
     assert offered("momlint check --st") == ["--stdin-filename", "--statistics", "--strict"]
     assert offered("momlint check --ignore MOM303,MOM60") == ["MOM303,MOM601", "MOM303,MOM602"]
@@ -93,6 +94,7 @@ def parameters(command: Any, words: str = "momlint") -> Iterator[tuple[str, Any,
         yield words, command, parameter
 
 
+@pytest.mark.slow
 def test_every_option_completes_its_choices() -> None:
     found = 0
     for words, command, parameter in parameters(typer.main.get_command(app)):

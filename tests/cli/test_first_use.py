@@ -58,6 +58,7 @@ def test_a_short_name_fails_a_broker(run: Run, file: Path) -> None:
     assert run("trace", "--from", "site07", "--to", "hub.west", "--fail", "hub.east").code == 1
 
 
+@pytest.mark.slow
 def test_a_topic_that_has_no_effect_is_refused(run: Run, file: Path) -> None:
     file.with_name("main.tf").write_text(ORDERS)
     ran = run("trace", "--from", "topic/orders", "--topic", "order.created")
@@ -65,6 +66,7 @@ def test_a_topic_that_has_no_effect_is_refused(run: Run, file: Path) -> None:
     assert run("trace", "--from", "topic/orders").code == 0
 
 
+@pytest.mark.slow
 def test_diff_follows_one_message(run: Run, file: Path) -> None:
     for version, value in (("old", "order.created"), ("new", "order.paid")):
         file.with_name(version).mkdir()

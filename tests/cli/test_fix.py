@@ -47,6 +47,7 @@ def wrong(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return path
 
 
+@pytest.mark.slow
 def test_a_fix_is_written_and_reported(run: Run, wrong: Path) -> None:
     ran = run("fix", "wrong.yaml", "--ignore", "MOM5")
     assert wrong.read_text() == RIGHT
@@ -73,6 +74,7 @@ def test_a_diff_changes_nothing_and_can_be_applied(run: Run, wrong: Path) -> Non
     assert (done.code, done.out) == (0, "")
 
 
+@pytest.mark.slow
 def test_standard_input(run: Run, wrong: Path) -> None:
     ran = run("fix", "-", "--ignore", "MOM5", stdin=WRONG.encode())
     assert (ran.code, ran.out) == (0, RIGHT)
@@ -126,6 +128,7 @@ def test_broker_configuration_files(run: Run, wrong: Path) -> None:
 
 
 @pytest.mark.parametrize("named", [["."], ["x/north.conf", "y/south.conf"]])
+@pytest.mark.slow
 def test_native_files_of_several_folders(
     run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, named: list[str]
 ) -> None:
@@ -144,6 +147,7 @@ def test_native_files_of_several_folders(
     assert run("check", *named).code == 0
 
 
+@pytest.mark.slow
 def test_safe_fixes(run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """``--safe`` corrects a wrong route but does not choose a failover target."""
     monkeypatch.chdir(tmp_path)

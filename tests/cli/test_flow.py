@@ -17,6 +17,7 @@ def old(folder: Path) -> None:
     site("old", edge=bridge())
 
 
+@pytest.mark.slow
 def test_trace_shows_rewrites_and_stops(run: Run) -> None:
     site("s", edge=bridge('status out 1 "" site/7/'), hub=bridge(to="core"), core="")
     found = as_json(run, "trace s --from edge --topic status --to core", 1)
@@ -63,7 +64,7 @@ def test_unlinked_brokers_receive_nothing(run: Run) -> None:
         ({}, 1, "removed `edge`"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_diff(run: Run, brokers: dict[str, str], code: int, sentence: str) -> None:
     site("new", **brokers)
     assert sentence in run("diff", "old", "new", "--format", "markdown").out
@@ -89,6 +90,7 @@ def test_only_subscribed_losses_are_breaking(run: Run, subscription: str, code: 
     assert run("diff", "old", "new").code == code
 
 
+@pytest.mark.slow
 def test_incomplete_input_is_stated(run: Run) -> None:
     site("s", edge=bridge(to="${HUB}"))
     for command in ("diff s s", "diff s s -f markdown", "trace s --from edge", "why s --from edge --to hub --topic a"):
@@ -125,6 +127,7 @@ def test_base_with_several_deployments(run: Run, folder: Path) -> None:
         assert run("diff", f"--base={arguments[0]}", *arguments[1:]).code == 2
 
 
+@pytest.mark.slow
 def test_base_runs_no_hook_or_filter(run: Run, folder: Path) -> None:
     Path(".gitattributes").write_text("*.conf filter=mark diff=mark export-ignore\n")
     commit(folder)

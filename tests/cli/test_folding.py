@@ -31,7 +31,7 @@ def test_a_long_word_stays_whole_and_colours_take_no_column() -> None:
 
 
 @pytest.mark.parametrize("name", ["fifty-brokers", "six-brokers", "three-brokers", "ring", "real-networks"])
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_nothing_is_wider_than_the_terminal(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Wrapping keeps the words of every message in the examples."""
     monkeypatch.chdir(EXAMPLES.parent)
@@ -47,6 +47,7 @@ def test_nothing_is_wider_than_the_terminal(name: str, monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize("path", ["topology.yaml", "link-13-17-failed.yaml", "broker-17-without-tables.yaml"])
+@pytest.mark.slow
 def test_the_fifty_brokers_are_at_most_fifty_lines(path: str, run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(EXAMPLES.parent)
     ran = run("check", f"examples/fifty-brokers/{path}")
@@ -67,6 +68,7 @@ def test_errors_come_first_and_five_notes_follow(run: Run, monkeypatch: pytest.M
     assert "    = this route is also affected: lines 227, 228, 229 and 233" in lines
 
 
+@pytest.mark.slow
 def test_a_trace_fits_too(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(EXAMPLES.parent)
     arguments = ("trace", "examples/fifty-brokers/topology.yaml", "--from", "1", "--to", "13")

@@ -196,6 +196,7 @@ def verdicts(script: str) -> list[str]:
     return [line for line in answer.split() if line.endswith("sat")]
 
 
+@pytest.mark.slow
 def test_the_rendered_script_agrees_with_check(run: Run) -> None:
     ran = run("render", "good.mom.yaml", "--to", "smt2")
     assert ran.code == 0
@@ -244,6 +245,7 @@ def test_the_rendered_model_agrees_with_check(run: Run) -> None:
         assert smv_verdicts(Path("six.smv").read_text()) == [True, False, *[True] * 6]
 
 
+@pytest.mark.slow
 def test_user_specifications_are_rendered(run: Run) -> None:
     Path("own.yaml").write_text(GOOD + TAKEOVER + SPECS)
     walk = run("render", "own.yaml", "--to", "smv", "--model", "walk").out
@@ -259,6 +261,7 @@ def test_user_specifications_are_rendered(run: Run) -> None:
         assert all(smv_verdicts(takeover))
 
 
+@pytest.mark.slow
 def test_a_model_with_addresses(run: Run) -> None:
     ran = run("render", "good.mom.yaml", "--to", "smv", "--model", "addresses")
     assert ran.code == 2
@@ -291,7 +294,6 @@ def test_options_that_would_have_no_effect(run: Run, options: tuple[str, ...], c
 
 
 @pytest.mark.parametrize("rule", load_rules(), ids=lambda rule: rule.code)
-@pytest.mark.sampled(3)
 def test_every_rule_is_explained(run: Run, rule: object, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     by_code = run("explain", rule.code)  # type: ignore[attr-defined]
@@ -350,6 +352,7 @@ def test_the_starter_has_a_schema_for_editors(run: Run) -> None:
     assert schema == json.loads(run("schema").out)
 
 
+@pytest.mark.slow
 def test_the_starter_passes_its_own_check(run: Run) -> None:
     ran = run("init")
     assert ran.code == 0
@@ -358,6 +361,7 @@ def test_the_starter_passes_its_own_check(run: Run) -> None:
     assert "Proved: 2 publisher-to-subscriber routes" in checked.out
 
 
+@pytest.mark.slow
 def test_init_overwrites_only_with_force(run: Run) -> None:
     Path("topology.yaml").write_text("mine\n")
     ran = run("init")
@@ -403,6 +407,7 @@ SPARED = {"typer", "pydantic", "tomllib"}
 NATIVE = {"ipaddress"}
 
 
+@pytest.mark.slow
 def test_help_does_not_import_rich() -> None:
     assert not modules_after("--help") & HEAVY
 
@@ -411,6 +416,7 @@ def test_the_version_loads_next_to_nothing() -> None:
     assert not modules_after("--version") & (HEAVY | {"typer", "numpy", "pydantic", "yaml", "json", "re"})
 
 
+@pytest.mark.slow
 def test_a_small_check_loads_no_more_than_it_needs(folder: Path) -> None:
     (folder / "momlint.toml").unlink()
     assert not modules_after("check", "good.mom.yaml", "--engine", "graph", "-q") & (HEAVY | SPARED | NATIVE)

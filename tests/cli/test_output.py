@@ -52,6 +52,7 @@ def start(topology: Path, output: str, *arguments: str, most: int | None = None)
     "form", ["json", *(pytest.param(form, marks=pytest.mark.slow) for form in ("text", "sarif", "junit"))]
 )
 @pytest.mark.parametrize("there", [True, False])
+@pytest.mark.exhaustive(3)
 def test_a_disk_that_fails(form: str, there: bool, topology: Path) -> None:
     report = topology.parent / "report"
     if there:
@@ -77,6 +78,7 @@ def test_the_report_is_written_with_enough_space(topology: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGTERM, signal.SIGINT])
+@pytest.mark.exhaustive(3)
 def test_a_signal_never_leaves_a_partial_report(end: signal.Signals, topology: Path) -> None:
     """The report is either old or new. Only SIGKILL may leave a temporary file."""
     report = topology.parent / "report"

@@ -91,7 +91,6 @@ def test_the_section_goes_to_a_file(run: Run, triangle: Path) -> None:
 
 @pytest.mark.parametrize("ending", ["csv", "parquet"])
 @pytest.mark.parametrize("sets", ["listed", "except", "auto"])
-@pytest.mark.sampled(3)
 def test_check_accepts_the_plan(run: Run, triangle: Path, ending: str, sets: str) -> None:
     Path("tables").mkdir()
     planned = run("plan", "triangle.yaml", "--output", f"tables/rows.{ending}", "--sets", sets)
@@ -268,6 +267,7 @@ links:   # the ring
 # goodbye"""
 
 
+@pytest.mark.slow
 def test_in_place_keeps_the_rest_byte_for_byte(run: Run, folder: Path) -> None:
     (folder / "a.yaml").write_text(COMMENTED)
     ran = run("plan", "a.yaml", "--in-place")

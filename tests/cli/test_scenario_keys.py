@@ -20,6 +20,7 @@ SPELLINGS = pytest.mark.parametrize(("key", "other"), [("scenarios", "colours"),
 
 
 @SPELLINGS
+@pytest.mark.slow
 def test_plan_and_fix_keep_the_key(run: Run, folder: Path, key: str, other: str) -> None:
     file = folder / "ring.yaml"
     file.write_text(f"{RING}  {key}:\n    cut: [a--b]\n")

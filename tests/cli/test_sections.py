@@ -45,6 +45,7 @@ def test_both_sections_for_each_topology_in_order(topology: str, capsys: pytest.
     ]
 
 
+@pytest.mark.slow
 def test_sections_come_between_findings_and_totals(topology: str, capsys: pytest.CaptureFixture[str]) -> None:
     main(["check", "--explain-transients", topology])
     out = capsys.readouterr().out

@@ -17,6 +17,7 @@ pytestmark = pytest.mark.usefixtures("folder")
 EXPECTED_NOTES = 5
 
 
+@pytest.mark.slow
 def test_counts_replace_the_findings(run: Run) -> None:
     ran = run("check", "--statistics")
     assert ran.code == 1
@@ -37,6 +38,7 @@ def test_nothing_found(run: Run) -> None:
     assert run("check", "--statistics", "good.mom.yaml") == (0, "No findings in 1 file.\n", "")
 
 
+@pytest.mark.slow
 def test_as_json(run: Run) -> None:
     ran = run("check", "--statistics", "--format", "json", "--fail-on", "never")
     assert ran.code == 0

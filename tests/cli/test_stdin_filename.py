@@ -38,6 +38,7 @@ def test_include_starts_from_its_folder(run: Run) -> None:
     assert ran.out == "lab/topics.yaml:3:3: MOM201 warning topic `weather` has no subscriber\n"
 
 
+@pytest.mark.slow
 def test_the_nearest_configuration_applies(run: Run) -> None:
     Path("lab").mkdir()
     Path("lab/momlint.toml").write_text('[per-file-ignores]\n"six.yaml" = ["MOM3"]\n')

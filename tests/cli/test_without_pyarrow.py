@@ -49,6 +49,7 @@ def topology(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return folder
 
 
+@pytest.mark.slow
 def test_check_reports_the_missing_extra_at_the_file_reference(no_pyarrow: str, topology: Path, run: Run) -> None:
     (topology / "tables.parquet").write_bytes(b"PAR1")
     (topology / "a.mom.yaml").write_text(TOPOLOGY + COLOURS + "  recovery: {file: tables.parquet}\n")
@@ -81,6 +82,7 @@ def test_plan_reports_the_missing_extra_before_planning(
     assert (topology / "a.mom.yaml").read_bytes() == before
 
 
+@pytest.mark.slow
 def test_csv_and_yaml_need_nothing(no_pyarrow: str, topology: Path, run: Run) -> None:
     assert no_pyarrow
     planned = run("plan", "a.mom.yaml", "--output", "rows.csv")

@@ -36,10 +36,10 @@ def codes_with_repeats(report: Report) -> list[str]:
     return [occurrence.code for finding in report.findings for occurrence in (finding, *finding.repeats)]
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("case", "baseline"), [(file.parent.name, file.name) for file in sorted(CASES.glob("*/*.json"))], indirect=["case"]
 )
+@pytest.mark.slow
 def test_every_entry_hides_a_finding_and_no_finding_is_new(case: None, baseline: str) -> None:
     report = momlint.check(".", baseline=baseline, jobs=1)
     assert (report.findings, report.outdated) == ([], 0)

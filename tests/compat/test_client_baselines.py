@@ -23,7 +23,6 @@ def recorded_hop(record: Any) -> ClientHop:
     return hop(record["client"], record["broker"], connects=record["connects"], **rights)
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize("number", range(len(RECORDS)))
 def test_every_entry_hides_a_finding_and_no_finding_is_new(
     number: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -32,7 +32,6 @@ WITHDRAWN = {name for path in HERE.glob("withdrawn/*.toml") for name in tomllib.
 
 
 @pytest.mark.parametrize("name", [name for name in CASES if name not in WITHDRAWN])
-@pytest.mark.sampled(12)
 def test_finding_matches_the_release(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     case, expected = CASES[name]
     monkeypatch.chdir(tmp_path)

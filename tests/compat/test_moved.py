@@ -121,6 +121,7 @@ for name, new_names in RENAMED_IN.items():
 """)
 
 
+@pytest.mark.slow
 def test_a_renamed_definition_warns_at_the_importing_line() -> None:
     warning = run("\nfrom momlint.report import Rendered", "default").stderr.splitlines()[0]
     assert (
@@ -128,7 +129,6 @@ def test_a_renamed_definition_warns_at_the_importing_line() -> None:
     )
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -143,6 +143,7 @@ def test_a_renamed_definition_warns_at_the_importing_line() -> None:
         ("from momlint.routed import discipline as old", "from momlint.analysers.routed import analyser as new"),
     ],
 )
+@pytest.mark.slow
 def test_an_old_name_gives_the_same_object(old: str, new: str) -> None:
     run(f"{old}\n{new}\nassert old is new")
 
@@ -152,10 +153,12 @@ def test_the_warning_names_the_new_module_and_the_importing_line() -> None:
     assert warning == "<string>:2: DeprecationWarning: momlint.words has moved to momlint.base.phrasing"
 
 
+@pytest.mark.slow
 def test_current_names_do_not_warn() -> None:
     run("import momlint.lint, momlint.topology.load; momlint.UsageError", "error")
 
 
+@pytest.mark.slow
 def test_unknown_names_in_a_moved_package_are_errors() -> None:
     run("""
 import importlib.util, momlint.estate

@@ -89,6 +89,7 @@ def test_tables_are_read_unchanged(release: str, file: str) -> None:
 
 
 @only_bb19cf7
+@pytest.mark.slow
 def test_the_baseline_matches(release: str) -> None:
     """The baseline has keys of data, of messages, of a long message's digest and of a URL with a password."""
     report = momlint.check(["faults.yaml", "mqtt", "nats"], baseline="baseline.json", jobs=1)
@@ -111,6 +112,7 @@ def test_baseline_keys_omit_credentials(stored: str, expected: str) -> None:
     assert normalise_addresses({"brokers": (stored,), "hops": 2}) == {"brokers": [expected], "hops": 2}
 
 
+@pytest.mark.slow
 def test_sarif_fingerprints_are_unchanged(release: str, run: Run) -> None:
     def fingerprints(text: str) -> list[str]:
         return sorted(result["partialFingerprints"]["momlint/v1"] for result in json.loads(text)["runs"][0]["results"])

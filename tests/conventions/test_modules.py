@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -28,6 +29,7 @@ def test_no_cycle_between_folders(graph) -> None:
         assert list(module_graph.cycles(module_graph.by_folder(graph, folder))) == [], folder
 
 
+@pytest.mark.slow
 def test_no_module_has_more_than_600_lines() -> None:
     lengths = {
         path.relative_to(CHECKOUT): path.read_bytes().count(b"\n") for path in (CHECKOUT / "momlint").rglob("*.py")
@@ -85,3 +87,9 @@ def test_relative_imports_in_a_folder_and_from_the_folder_above(tmp_path: Path) 
     assert module_graph.cycles(graph) == [["house.room.chair", "house.room.table"]]
     # Folders are one: what is in the room needs what stands beside it, and not the other way round.
     assert set(module_graph.by_folder(graph, "house").edges) == {("room", "b")}
+
+
+def test_no_module_imports_a_test_module() -> None:
+    files = [file for folder in ("tests", "bench", "scripts") for file in (CHECKOUT / folder).rglob("*.py")]
+    assert files
+    assert [file for file in files if re.search(r"from tests\b[\w.]*(?:\.| import )test_", file.read_text())] == []

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -41,12 +41,6 @@ def offences(text: str) -> Iterator[str]:
             yield f"line {node.lineno}: looks into a place: {ast.unparse(node)}"
 
 
-@pytest.mark.parametrize("module", MODULES, ids=lambda path: str(path.relative_to(HOUSE)))
-@pytest.mark.slow
-def test_nobody_else_makes_or_reads_one(module: Path) -> None:
-    assert list(offences(module.read_text())) == []
-
-
 def test_the_test_sees_what_it_looks_for() -> None:
     text = """
 from momlint.findings import Place as P
@@ -58,3 +52,11 @@ os.path.join(folder, name)
 place.key
 """
     assert [found.split(":")[0] for found in offences(text)] == ["line 3", "line 4", "line 5", "line 6"]
+
+
+@pytest.mark.slow
+def test_no_other_module_makes_or_reads_a_place() -> None:
+    texts = {module.relative_to(HOUSE): module.read_text() for module in MODULES}
+    users = {name: text for name, text in texts.items() if re.search(r"(?<!re)place|Place", text)}
+    assert users
+    assert [f"{name}: {offence}" for name, text in users.items() for offence in offences(text)] == []

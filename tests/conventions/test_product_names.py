@@ -5,6 +5,8 @@ from __future__ import annotations
 import ast
 from pathlib import Path
 
+import pytest
+
 from tests.support.paths import CHECKOUT
 
 SOURCE = CHECKOUT / "momlint"
@@ -29,6 +31,7 @@ def test_formats_name_no_module_of_a_product() -> None:
     assert files_with("momlint.products", SOURCE / "formats") == []
 
 
+@pytest.mark.slow
 def test_few_files_outside_its_folder_name_rabbitmq() -> None:
     files = files_with("rabbit", SOURCE)
     outside = [file for file in files if not file.startswith("products/rabbitmq/")]

@@ -16,7 +16,6 @@ import pytest
 
 from momlint.cli import main
 from tests.docs.pages import _BLOCK, _OUTPUT_VARIABLES, DOCUMENTS, blocks, commands, name
-from tests.support.budget import one_in
 from tests.support.paths import CHECKOUT
 from tests.support.renderers import require_renderers
 from tests.support.timing import HANG_SECONDS
@@ -44,7 +43,8 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capture
 
 
 @pytest.mark.parametrize("block", blocks("console", apart_from=re.compile(r'^```\w+ title="', re.MULTILINE)))
-@pytest.mark.sampled(3)
+@pytest.mark.exhaustive(3)
+@pytest.mark.slow
 def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Here) -> None:
     shutil.copytree(CHECKOUT / "examples", tmp_path / "examples")
     wanted = commands(block)
@@ -59,7 +59,8 @@ def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Here) 
         assert shown.rstrip() == out.rstrip()
 
 
-@pytest.mark.parametrize("block", one_in(3, blocks("yaml", having="momlint: 1")))
+@pytest.mark.parametrize("block", blocks("yaml", having="momlint: 1"))
+@pytest.mark.slow
 def test_an_example_topology_has_no_errors_or_warnings(block: str, tmp_path: Path, here: Here) -> None:
     path = tmp_path / "topology.yaml"
     path.write_text(block, encoding="utf-8")
@@ -75,6 +76,7 @@ def test_link_targets_exist(path: Path) -> None:
 
 
 @pytest.mark.parametrize("script", ["write_rule_pages.py", pytest.param("write_references.py", marks=pytest.mark.slow)])
+@pytest.mark.slow
 def test_generated_pages_are_current(script: str) -> None:
     done = subprocess.run(
         [sys.executable, f"scripts/{script}", "--check"],
@@ -126,7 +128,6 @@ def test_the_docs_and_ci_use_the_same_check_script() -> None:
         "IgnoreEntry",
     ],
 )
-@pytest.mark.sampled(3)
 def test_the_language_page_mentions_every_key(part: str) -> None:
     """Look for each key in headings, inline code and examples."""
     from momlint.topology import json_schema

@@ -146,6 +146,7 @@ def test_the_site_has_all_rules_commands_keys_and_decisions(site: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("link", ["[x](nowhere.md)", "[x](index.md#nothing-is-called-so)"])
+@pytest.mark.exhaustive(2)
 def test_a_broken_link_is_an_error(link: str, tmp_path: Path) -> None:
     pytest.importorskip("zensical", reason="the extra `docs` is not installed")
     made = script()
@@ -175,6 +176,7 @@ def test_alternatives_in_a_table_have_no_backslash() -> None:
     assert made.site_markdown("`a\\|b`", "x.md", "docs") == "`a\\|b`"
 
 
+@pytest.mark.slow
 def test_a_page_that_the_navigation_lacks_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     made = script()
     monkeypatch.setitem(made.COPIED, "LICENSE", "licence.md")
@@ -182,6 +184,7 @@ def test_a_page_that_the_navigation_lacks_is_an_error(tmp_path: Path, monkeypatc
         made.lay_out(tmp_path)
 
 
+@pytest.mark.slow
 def test_every_page_is_in_the_navigation(tmp_path: Path) -> None:
     """Add the missing page to mkdocs.yml if this test fails."""
     script().lay_out(tmp_path)

@@ -24,6 +24,7 @@ def discard(name="orders", deployment="."):
 @pytest.mark.parametrize(
     "rule", [rule for rule in load_rules() if rule.family == "changes"], ids=lambda rule: rule.code
 )
+@pytest.mark.every_case
 def test_the_wrong_example_has_the_finding_and_the_corrected_one_has_none(rule):
     assert codes(check_change(rule.files(rule.base), rule.files(rule.bad))) == [f"{rule.code} {rule.severity}"]
     edit(rule.files(rule.good))

@@ -132,7 +132,6 @@ EDITS = {
 
 
 @pytest.mark.parametrize(("before", "after", "effects"), EDITS.values(), ids=EDITS)
-@pytest.mark.sampled(3)
 def test_effect(before, after, effects):
     changes = terraform_changes(before, after)
     assert [change.effect for change in changes] == effects.split()

@@ -103,7 +103,7 @@ def test_every_example_is_listed_here() -> None:
 
 
 @pytest.mark.parametrize("example", GOOD)
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_good_example_has_no_finding(example: str) -> None:
     code, report = check(example, *WITHOUT_NOTES)
     assert report["findings"] == []
@@ -129,6 +129,7 @@ def test_a_good_example_has_no_finding(example: str) -> None:
     }
 
 
+@pytest.mark.slow
 def test_misrouted_is_reported_at_the_route_of_broker_4() -> None:
     finding = only_finding("six-brokers/misrouted.yaml")
     assert finding["code"] == "MOM303"
@@ -173,6 +174,7 @@ def supers_of(path: Path) -> int:
 
 
 @pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "fifty-brokers/topology.yaml"])
+@pytest.mark.slow
 def test_pair_and_super_path_counts_match_brute_force(example: str) -> None:
     topology = read(EXAMPLES / example)
     verdict = verdict_in(momlint("check", f"examples/{example}")[1])
@@ -193,6 +195,7 @@ def test_both_engines_give_the_same_report(example: str) -> None:
 
 @pytest.mark.parametrize("example", [*GOOD[:3], *BAD])
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_nusmv_gives_the_same_report(example: str) -> None:
     """NuSMV's verdicts lead to the same route, link or broker as those of the other engines."""
     assert checked_by(example, "nusmv", "--nusmv", nusmv()) == checked_by(example, "graph")

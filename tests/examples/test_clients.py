@@ -87,7 +87,6 @@ def test_safe_examples_have_no_findings(example: str, engine: str) -> None:
 
 @pytest.mark.parametrize("engine", ["auto", "graph", "smt"])
 @pytest.mark.parametrize("example", BROKEN)
-@pytest.mark.sampled(3)
 def test_faulty_examples_give_the_expected_trace(example: str, engine: str) -> None:
     code, report = check(f"clients/{example}", "--engine", engine)
     name, clients, trace = BROKEN[example]

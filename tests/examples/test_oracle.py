@@ -146,6 +146,7 @@ def names(text: str) -> list[str]:
 
 
 @pytest.mark.parametrize("script", ["fifty-brokers/generate.py", "real-networks/from_topohub.py"])
+@pytest.mark.slow
 def test_generated_examples_are_up_to_date(script: str) -> None:
     done = subprocess.run(
         [sys.executable, EXAMPLES / script, "--check"],
@@ -157,6 +158,7 @@ def test_generated_examples_are_up_to_date(script: str) -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
+@pytest.mark.slow
 def test_fifty_brokers_has_the_published_links(fifty: Topology) -> None:
     network = graph(fifty)
     assert fifty.brokers == names("1-50")
@@ -236,6 +238,7 @@ def test_fifty_brokers_fails_only_on_paths_with_a_broken_hop(fifty: Topology, fi
     assert {frozenset(pair) for pair in bad.broken(one_hop)} == broken_hops
 
 
+@pytest.mark.slow
 def test_fifty_brokers_without_tables_at_17_fails_on_paths_through_17(fifty: Topology) -> None:
     bad = read(FIFTY / "broker-17-without-tables.yaml")
     every = list(itertools.permutations(fifty.brokers, 2))

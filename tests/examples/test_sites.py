@@ -28,6 +28,7 @@ def test_a_shared_counter_starves_a_subscriber(engine: str) -> None:
     assert finding["data"]["topics"] == ["B", "A"]
 
 
+@pytest.mark.slow
 def test_failover_example_reports_both_faults() -> None:
     """Early acknowledgement loses an event, and the standby then waits for ever."""
     code, printed = momlint("check", "--format", "concise", "examples/sites/take-over.yaml")

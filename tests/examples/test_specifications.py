@@ -43,7 +43,7 @@ def test_the_typo_is_reported() -> None:
 
 @pytest.mark.parametrize(("example", "own"), [("three-brokers/topology.yaml", [True] * 3), (SLIP, [True, False])])
 @pytest.mark.parametrize("shape", [(), ("--literal",)])
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_nusmv_agrees_on_failover(example: str, own: list[bool], shape: tuple[str, ...]) -> None:
     code, model = momlint("render", "--to", "smv", "--model", "takeover", *shape, f"examples/{example}")
     assert code == 0
@@ -55,6 +55,7 @@ def test_nusmv_agrees_on_failover(example: str, own: list[bool], shape: tuple[st
 
 @pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "triangle/topology.yaml"])
 @pytest.mark.parametrize("shape", [(), ("--literal",)])
+@pytest.mark.slow
 def test_nusmv_agrees_on_delivery(example: str, shape: tuple[str, ...]) -> None:
     code, model = momlint("render", "--to", "smv", *shape, f"examples/{example}")
     assert code == 0

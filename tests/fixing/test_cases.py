@@ -119,7 +119,6 @@ def diff(before: str, after: str) -> str:
     return "\n".join(line[0] + line[2:] for line in lines if line[0] in "+-")
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize("case", FIXES)
 def test_fix_makes_the_expected_edits(case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     expected = FIXES[case]
@@ -179,6 +178,7 @@ def test_nats_server_accepts_the_fixed_files(case: str, tmp_path: Path, monkeypa
 
 
 @pytest.mark.parametrize("case", WANTED)
+@pytest.mark.slow
 def test_declared_subscriptions_enable_a_fix(case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A manifest's subscriptions determine which deliveries the fix must provide."""
     manifest, expected = WANTED[case]

@@ -11,7 +11,6 @@ from momlint.fixing.fixer import Fixer, FixResult
 from momlint.lint import Options
 from tests.fixing.field_cases import WANTED
 from tests.products.field_cases import CASES
-from tests.support.budget import one_in
 from tests.support.paths import TESTS
 
 TOPOLOGIES = TESTS / "rules"
@@ -68,7 +67,8 @@ def number(found: list[FixResult], code: str, *, gone: bool) -> int:
     return sum(finding.code == code for findings in by_result for finding in findings)
 
 
-@pytest.mark.parametrize("rule", one_in(3, (rule for rule in RULES if rule.is_fixable)))
+@pytest.mark.parametrize("rule", [rule for rule in RULES if rule.is_fixable])
+@pytest.mark.slow
 def test_rules_with_a_documented_fix_are_fixed(rule: Rule, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     if rule.code in COMPOSE:
         monkeypatch.chdir(tmp_path)

@@ -14,14 +14,14 @@ from momlint.lint import Options
 from tests.analysers.routed.checks.recovery_topologies import Row, plan
 from tests.fixing.counting import DAMAGES, fewest, outcomes
 from tests.fixing.damaged_tables import DOUBLE, SINGLE, damaged, fix, found
-from tests.support.budget import ALL, one_in
+from tests.support.budget import ALL
 
 #: The number of topologies per fault count.
 _TOPOLOGIES = 100 if ALL else 3
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("times", one_in(3, DAMAGES))
+@pytest.mark.parametrize("times", DAMAGES)
 def test_fixes_are_verified_and_minimal(times: int) -> None:
     results = list(islice(outcomes(random.Random(f"share {times}"), times), _TOPOLOGIES))
     assert not [result for result in results if result.is_worse]
@@ -50,6 +50,7 @@ def test_the_minimum_matches_exhaustive_search(times: int) -> None:
     assert counts
 
 
+@pytest.mark.slow
 def test_fixing_an_error_may_add_a_note() -> None:
     """A square has one detour per link, so the missing route is unique.
 

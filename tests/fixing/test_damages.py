@@ -30,6 +30,7 @@ BLOCKS = 8 if ALL else 1
 @pytest.mark.parametrize(("times", "share"), [(1, SINGLE), (2, DOUBLE), (4, DOUBLE)])
 @pytest.mark.parametrize("block", range(BLOCKS))
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_damaged_tables_are_fixed(times: int, share: float, block: int) -> None:
     rng = random.Random(1000 * times + block)
     correct = 0

@@ -69,6 +69,7 @@ def test_routes_in_csv_are_fixed(
     assert correct >= 6
 
 
+@pytest.mark.slow
 def test_csv_with_a_title_and_capitalised_header_is_fixed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("topology.yaml").write_text(

@@ -84,7 +84,7 @@ def _damaged_row(line: str, other: str, every: list[str], rng: random.Random) ->
 @pytest.mark.parametrize(("times", "share"), [(1, SINGLE), (2, DOUBLE)])
 @pytest.mark.parametrize("sparse", [False, True])
 @pytest.mark.parametrize("block", range(BLOCKS))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(2)
 def test_damaged_tables_are_fixed(times: int, share: float, sparse: bool, block: int) -> None:
     tried = fully_fixed = seed = 0
     while tried < A_BLOCK:

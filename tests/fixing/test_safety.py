@@ -132,6 +132,7 @@ def test_a_bridge_that_another_service_needs_stays(run: Run) -> None:
 
 
 @pytest.mark.parametrize("north", ["plain", "north"])
+@pytest.mark.slow
 def test_a_shared_file_changes_only_if_every_deployment_needs_it(north: str, run: Run) -> None:
     files = pair("topic # both", "topic # both")
     write({"plain.conf": LISTENER, "one/compose.yaml": compose(north="../north.conf", south="../south.conf")})

@@ -19,7 +19,6 @@ from momlint.findings import Severity
 from momlint.lint import Options
 from tests.analysers.bridged.brute import published
 from tests.fixing.damaged_tables import fix, found
-from tests.support.budget import one_in
 
 A_BLOCK, BLOCKS = 6, 6
 #: One topic for each class that the filters distinguish.
@@ -121,8 +120,9 @@ def smaller(links: list[Link], size: int) -> Iterator[tuple[int, list[Link]]]:
             yield lost, [changed.get(number, link) for number, link in enumerate(links)]
 
 
-@pytest.mark.parametrize("block", one_in(BLOCKS, range(BLOCKS)))
+@pytest.mark.parametrize("block", range(BLOCKS))
 @pytest.mark.exhaustive(2)
+@pytest.mark.slow
 def test_no_smaller_fix_exists(block: int) -> None:
     rng = random.Random(f"smallest {block}")
     sizes: Counter[int] = Counter()

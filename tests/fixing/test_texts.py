@@ -10,7 +10,6 @@ from momlint.fixing.fixer import Fixer, FixResult
 from momlint.lint import Options
 from momlint.source.patching import comments
 from tests.fixing.damaged_tables import FILE, fix
-from tests.support.budget import one_in
 
 HEAD = """\
 momlint: 1  # a triangle
@@ -78,9 +77,9 @@ DAMAGES: dict[str, tuple[str, str, str | None]] = {
 }
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", DAMAGES)
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
+@pytest.mark.slow
 def test_recovery_routes_are_fixed(name: str, line_end: str) -> None:
     old, new, fixed_text = DAMAGES[name]
     whole = HEAD + COLOURS + RIGHT
@@ -214,6 +213,7 @@ def test_included_files_are_fixed_in_place(tmp_path: Path, monkeypatch: pytest.M
     assert results[0].contents == {"parts/rows.yaml": ("# rows\n" + COLOURS + RIGHT).encode()}
 
 
+@pytest.mark.slow
 def test_a_fix_does_not_break_a_topology_that_shares_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The route is a detour in one topology, but the other has no direct link."""
     monkeypatch.chdir(tmp_path)
@@ -231,6 +231,7 @@ def test_a_fix_does_not_break_a_topology_that_shares_the_file(tmp_path: Path, mo
     assert [result.contents for result in both] == [{}, {}]
 
 
+@pytest.mark.slow
 def test_byte_order_mark_and_missing_final_newline_are_preserved() -> None:
     whole = "\ufeff" + (HEAD + COLOURS + RIGHT).rstrip("\n")
     _, after = fix(whole.replace("via: 2, colours: [1, 3, 4]}", "via: 3, colours: [1, 3, 4]}"))
@@ -265,7 +266,8 @@ def safely(text: str) -> tuple[FixResult, str]:
     return fixed, fixer.contents[FILE].decode()
 
 
-@pytest.mark.parametrize("name", one_in(3, DAMAGES))
+@pytest.mark.parametrize("name", DAMAGES)
+@pytest.mark.slow
 def test_safe_mode_keeps_comments(name: str) -> None:
     """`--safe` rejects only the fix that would remove a commented route."""
     old, new, _ = DAMAGES[name]
@@ -278,6 +280,7 @@ def test_safe_mode_keeps_comments(name: str) -> None:
     assert fixed.notes == ["estate.yaml: cannot write a fix: it would remove a comment; run without --safe to apply it"]
 
 
+@pytest.mark.slow
 def test_safe_mode_removes_no_links() -> None:
     loop = (
         "momlint: 1\nbrokers: {a: , b: }\nrouting: {protocol: relay, guard: {split_horizon: connection}}\n"

@@ -123,9 +123,9 @@ FIXES: dict[str, tuple[dict[str, str], str, dict[str, list[tuple[str, str]]]]] =
 }
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
 @pytest.mark.parametrize("name", FIXES)
+@pytest.mark.slow
 def test_writer_makes_only_the_expected_edits(
     name: str, line_end: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

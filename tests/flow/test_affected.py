@@ -95,6 +95,7 @@ def test_the_reductions_agree_with_simulation(steps, monkeypatch):
     assert seen["unaffected"] or not steps
 
 
+@pytest.mark.slow
 def test_diff_compares_one_edge_of_each_hub(tmp_path):
     old, new = write_fleet(tmp_path / "old", 40), write_fleet(tmp_path / "new", 40)
     (new / "edge1.conf").write_text((old / "edge1.conf").read_text().replace("alarm/# both", "alarm/# out"))

@@ -294,7 +294,6 @@ resource "kubernetes_pod" "hub" {{
     ],
     ids=["no-volume", "volume", "tmpfs", "dynamic", "claim", "empty-dir"],
 )
-@pytest.mark.sampled(3)
 def test_terraform(text, expected):
     (container,) = containers("terraform", "main.tf", text, {"mosquitto.conf.tftpl": mosquitto("${peer}")})
     assert state(container) == expected

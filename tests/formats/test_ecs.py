@@ -87,7 +87,7 @@ CONNECT = (
         (CONNECT % "var.unknown", "route.mesh:9", 'templatefile("b.json", {{}})'),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_terraform(service, address, form):
     def build(cluster):
         second = nats(address, cluster)
@@ -124,6 +124,7 @@ Resources:
 """
 
 
+@pytest.mark.slow
 def test_cloudformation():
     write({"t.yaml": TEMPLATE})
     assert_proved(3)
@@ -131,6 +132,7 @@ def test_cloudformation():
     assert_mismatch("t.yaml")
 
 
+@pytest.mark.slow
 def test_json_tasks_answer_to_their_families():
     write(task("seed", nats()) | task("second", nats("seed.bus.local:6222")))
     assert_proved()
@@ -184,7 +186,6 @@ def test_a_container_writes_the_configuration_of_another():
     ],
     ids=range(13),
 )
-@pytest.mark.sampled(3)
 def test_gaps_are_reported(text, monkeypatch):
     monkeypatch.setattr(tasks, "MAX_REPLICAS", 2)
     monkeypatch.setattr("momlint.formats.containers.MAX_REPLICAS", 2)

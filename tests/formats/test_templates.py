@@ -76,6 +76,7 @@ def test_a_change_under_an_unknown_condition_makes_the_value_unknown():
 
 
 @pytest.mark.parametrize("has_main", [True, False])
+@pytest.mark.slow
 def test_each_emqx_layer_overrides_the_previous_one(has_main):
     shutil.copytree(LAYERS, ".", dirs_exist_ok=True, ignore=None if has_main else shutil.ignore_patterns("emqx.conf"))
     assert codes(check()) == ["MOM801 error"]

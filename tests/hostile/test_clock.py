@@ -53,6 +53,7 @@ def test_work_within_the_limit_returns_its_result() -> None:
     assert signal.getitimer(signal.ITIMER_REAL) == (0.0, 0.0)
 
 
+@pytest.mark.slow
 def test_timers_share_and_restore_the_signal_handler() -> None:
     before = signal.signal(signal.SIGALRM, signal.SIG_IGN)
     try:
@@ -68,6 +69,7 @@ def test_timers_share_and_restore_the_signal_handler() -> None:
         signal.signal(signal.SIGALRM, before)
 
 
+@pytest.mark.slow
 def test_work_over_the_limit_is_stopped() -> None:
     started = cpu_seconds()
     assert limited(0.2, spin) is None
@@ -139,6 +141,7 @@ def test_a_timer_can_be_paused() -> None:
     assert signal.getitimer(signal.ITIMER_REAL) == (0.0, 0.0)
 
 
+@pytest.mark.slow
 def test_a_swallowed_timeout_is_raised_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(clock, "_REPEAT_SECONDS", 0.2)
 
@@ -153,6 +156,7 @@ def test_a_swallowed_timeout_is_raised_again(monkeypatch: pytest.MonkeyPatch) ->
     assert work_seconds() - started < 5
 
 
+@pytest.mark.slow
 def test_imports_are_not_interrupted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "takes_its_time.py").write_text("from tests.support.timing import use_cpu\nuse_cpu(0.3)\nWHOLE = 1\n")
     monkeypatch.syspath_prepend(tmp_path)
@@ -168,6 +172,7 @@ def test_imports_are_not_interrupted(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert loaded == [1]
 
 
+@pytest.mark.slow
 def test_other_threads_have_no_alarm() -> None:
     found: list[int | None] = []
     thread = threading.Thread(target=lambda: found.append(limited(0.01, lambda: use_cpu(0.1) or 7)))
@@ -208,6 +213,7 @@ def test_a_survey_that_hangs(
     assert not kept
 
 
+@pytest.mark.slow
 def test_a_search_that_hangs_does_not_double_its_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """A failure search that times out in the graph engine is not retried with smt."""
     asked: list[object] = []
@@ -220,6 +226,7 @@ def test_a_search_that_hangs_does_not_double_its_time(monkeypatch: pytest.Monkey
 
 
 @pytest.mark.parametrize("code", ["MOM502", "MOM301", "MOM601"])
+@pytest.mark.slow
 def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
     from momlint.analysers.catalogue import RuleName
 
@@ -235,6 +242,7 @@ def test_a_rule_that_hangs(code: str, monkeypatch: pytest.MonkeyPatch) -> None:
     assert not kept
 
 
+@pytest.mark.slow
 def test_an_overlay_that_is_never_built(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.analysers.routed.overlay.build.build", spin)
     found, kept = check(TRIANGLE, timeout=scaled(0.3))
@@ -246,6 +254,7 @@ def test_an_overlay_that_is_never_built(monkeypatch: pytest.MonkeyPatch) -> None
 
 @pytest.mark.parametrize("options", [[], ["--shard-seconds", "600"]])
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_a_large_topology(options: list[str], tmp_path: Path) -> None:
     """Check 700 brokers with all-to-all traffic, budgets and 2,000 tolerated failures."""
     draw = random.Random(1)
@@ -281,6 +290,7 @@ def test_a_large_topology(options: list[str], tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("engine", ["graph", "auto"])
+@pytest.mark.slow
 def test_the_help_does_not_suggest_the_engine_in_use(engine: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(GraphEngine, "decide", spin)
     wanted = Options(engine=engine, timeout=scaled(0.2))  # type: ignore[arg-type]

@@ -159,6 +159,7 @@ def test_excessive_settings_are_rejected(tree: Path, text: str, capsys: pytest.C
     assert len(said) < 1000
 
 
+@pytest.mark.slow
 def test_large_files_are_refused(tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
     Path("big.mom.yaml").write_text(HEAD + "# " + "x" * 1_000_000)
     Path("x.mom.yaml").write_text(f"{HEAD}include: [big.mom.yaml]\n")
@@ -182,6 +183,7 @@ COMMANDS = [
 
 @pytest.mark.parametrize("command", COMMANDS, ids=lambda command: command[0])
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_every_command_reads_below_the_root(command: list[str], tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tree.parent / "more.yaml").write_text("topics: {weather: {publishers: [1], subscribers: [2]}}\n" + "#" * 1_500_000)
     Path("x.mom.yaml").write_text(f"{HEAD}include: [../more.yaml]\nfailures: {{tolerate: {{links: 0}}}}\n")
@@ -214,6 +216,7 @@ def test_every_command_refuses_large_files(command: list[str], tree: Path, capsy
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_inventory_refuses_large_files(tree: Path) -> None:
     pytest.importorskip("pyspark")
     Path("x.mom.yaml").write_text(HEAD + "#" * 1_500_000)
@@ -233,6 +236,7 @@ def test_force_exclude(tree: Path) -> None:
     assert check("bad.mom.yaml")[0] == 1
 
 
+@pytest.mark.slow
 def test_files_that_include_one_another(tree: Path) -> None:
     for number in range(100):
         (tree / "folder" / f"{number}.yaml").write_text('include: ["*.yaml"]\n')

@@ -61,7 +61,6 @@ def test_each_reader_of_containers_has_a_distribution():
     assert readers == {kind for kind, product in READERS.items() if product.launch}
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize("packaging", [compose, docker_run, quadlet, terraform])
 @pytest.mark.parametrize(
     "tool",
@@ -93,7 +92,6 @@ def test_prose_comments_and_removed_containers_are_no_workloads():
     assert (unread(report), report.verdict.status) == ([], "proved")
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("file", "text", "expected"),
     [
@@ -171,7 +169,6 @@ def test_a_broker_that_is_not_started_is_listed():
     assert "Nothing to prove: no broker was checked." in verdict(report)
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("mount", "brokers"),
     [

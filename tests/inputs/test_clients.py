@@ -54,6 +54,7 @@ def test_each_compose_variant_has_its_own_clients():
 
 
 @pytest.mark.parametrize("environments", [("staging", "production"), ("north", "south")])
+@pytest.mark.slow
 def test_sibling_environments_keep_their_clients(environments):
     for name in environments:
         write({"kafka/kafka.yaml": KAFKA, "api/api.yaml": workload(topic=name)}, name)
@@ -61,6 +62,7 @@ def test_sibling_environments_keep_their_clients(environments):
 
 
 @pytest.mark.parametrize("other", ["prod", "south"])
+@pytest.mark.slow
 def test_a_client_does_not_use_the_broker_of_another_environment(other):
     own = "staging" if other == "prod" else "north"
     write({f"{own}/kafka/kafka.yaml": KAFKA, f"{own}/api/api.yaml": workload()})
@@ -68,6 +70,7 @@ def test_a_client_does_not_use_the_broker_of_another_environment(other):
     assert attached() == {"kafka": ["api@bus events-1"]}
 
 
+@pytest.mark.slow
 def test_overlays_pair_by_their_names_and_apply_their_patches():
     write({"kafka/base/kafka.yaml": KAFKA, "kafka/base/kustomization.yaml": "resources: [kafka.yaml]"})
     write({"api/base/api.yaml": workload(), "api/base/kustomization.yaml": "resources: [api.yaml]"})
@@ -83,6 +86,7 @@ def test_overlays_pair_by_their_names_and_apply_their_patches():
     assert located() == [("MOM830", "api/eu/patch.yaml", 5), ("MOM830", "api/us/kustomization.yaml", 5)]
 
 
+@pytest.mark.slow
 def test_a_workload_gets_the_config_map_of_each_environment():
     write({"api/api.yaml": workload(address="", topic="", envFrom=[{"configMapRef": {"name": "settings"}}])})
     for name in ("dev", "prod", "example"):
@@ -173,6 +177,7 @@ def test_docker_run_starts_a_client():
     assert attached() == {"repository": ["api@rabbitmq", "web@rabbitmq"]}
 
 
+@pytest.mark.slow
 def test_a_topology_file_declares_the_host_of_a_client():
     write({"deploy/kafka.yaml": KAFKA, "deploy/api.yaml": workload(address="lb.example.com:9092", topic="other")})
     assert located() == []
@@ -202,6 +207,7 @@ def test_each_benchmark_has_a_finding_for_each_faulty_client(case):
     assert [code for code, _, _ in located()] == ["MOM830"] * 3
 
 
+@pytest.mark.slow
 def test_no_solver_is_credited_with_the_check_of_names():
     write({"kafka.yaml": KAFKA, "api.yaml": workload()})
     assert [(entry.name, entry.state, entry.engines) for entry in check().verdict.properties] == [

@@ -64,7 +64,7 @@ TLS = 'tls { cert_file: "a.pem", key_file: "a.key" }'
 @pytest.mark.parametrize(
     "names", [("a", "a_tls", "a_quota", "b", "b_tls"), ("plain", "locked", "limited", "second", "second-secure")]
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_files_that_bind_one_port_are_alternatives(names, host):
     settings = [(6311, 6312, ""), (6311, 6312, TLS), (6311, 6312, ""), (6312, 6311, ""), (6312, 6311, TLS)]
     write({f"{name}.conf": nats(*own, host=host) for name, own in zip(names, settings, strict=True)})

@@ -61,6 +61,7 @@ def test_the_text_of_a_file_is_checked_against_the_deployment_beside_it():
     assert "MOM803 error" in codes(momlint.check_text(HEADER + REQUIRED, "topology.yaml"))
 
 
+@pytest.mark.slow
 def test_the_example_is_proved():
     assert verdict(check(EXAMPLES / "requirements")).startswith(
         "Proved: 6 required routes deliver.\n  Scope: normal operation and 2 failure scenarios"
@@ -96,6 +97,7 @@ def test_an_invalid_key_is_the_only_finding(text):
     assert codes(check("topology.yaml")) == ["MOM102 error"]
 
 
+@pytest.mark.slow
 def test_each_document_selects_a_deployment_by_name(monkeypatch):
     write(PAIR, "deploy/dev")
     write({**PAIR, "edge.conf": mosquitto("hub:1883", topic="t/# in")}, "deploy/prod")
@@ -153,6 +155,7 @@ def test_a_fact_that_cannot_apply_is_an_error(entry, error):
     assert errors(check()) == [error]
 
 
+@pytest.mark.slow
 def test_unconnected_families_keep_their_topic_syntax():
     write({**PAIR, **NATS, "compose.yaml": compose({"edge": "edge", "hub": "hub"}, ["leaf", "core"])})
     topics = (
@@ -172,6 +175,7 @@ def test_unconnected_families_keep_their_topic_syntax():
     assert (finding.code, "`core`" in finding.message) == ("MOM104", True)
 
 
+@pytest.mark.slow
 def test_routers_take_topics_and_failures():
     for file in (EXAMPLES / "qpid").glob("*.conf"):
         shutil.copy(file, ".")
@@ -195,6 +199,7 @@ def test_ignore_applies_to_the_real_file_of_embedded_configuration():
 
 
 @pytest.mark.parametrize("file", ["deploy/edge.conf", "deploy/compose.yaml", "topology.yaml", "more.yaml"])
+@pytest.mark.slow
 def test_a_change_to_any_file_rechecks_the_requirements(file):
     write({**PAIR, "edge.conf": mosquitto("hub:1883", topic="t/# in")}, "deploy")
     write({"deploy/compose.yaml": compose({"edge": "edge", "hub": "hub"}), "more.yaml": REQUIRED})
@@ -225,6 +230,7 @@ def test_a_process_pool_gives_the_same_report():
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20 if ALL else 1))
 @pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.exhaustive(6)
 def test_adding_the_file_removes_no_finding_in_any_packaging(product, seed):
     """The file has today's flows, so it adds no finding either. A manifest over the same files removes none."""
     network = random_network(random.Random(f"{product} {seed}"))
@@ -299,6 +305,7 @@ def test_a_requirement_hides_no_loop_that_needs_another_consumer():
     assert "MOM801 error" in codes(check())
 
 
+@pytest.mark.slow
 def test_a_requirement_hides_no_finding_of_a_reader():
     shutil.copy(EXAMPLES / "cloudformation/network.yaml", ".")
     before = located(check())
@@ -314,6 +321,7 @@ def test_never_holds_for_an_unlisted_artemis_consumer():
     assert "MOM819 error" in codes(check())
 
 
+@pytest.mark.slow
 def test_a_divert_creates_no_demand_for_a_subscriber_at_another_broker():
     write({"a.xml": artemis("a", "b", ["y"], ("y", "x")), "b.xml": artemis("b"), "c.xml": artemis("c", "a", ["x"])})
     write({"topology.yaml": HEADER + "topics: {y: {publishers: [b], subscribers: [c], arrives_as: x}}\n"})

@@ -96,7 +96,6 @@ LAYOUTS = {
 }
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", LAYOUTS)
 def test_a_layout_and_its_copy_have_the_same_findings(name):
     files, expected = LAYOUTS[name]

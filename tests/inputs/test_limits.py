@@ -28,7 +28,7 @@ BROKER = "services:\n  hub:\n    image: eclipse-mosquitto:2\n"
         ("deployment.open_deployment", ["a.conf"]),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_the_timeout_bounds_each_step(step, files, has_option, monkeypatch):
     write(RING)
     check()  # An import is never interrupted, so load the readers first.
@@ -66,6 +66,7 @@ def test_a_slow_deployment_does_not_lose_the_results_of_the_others(reader, name,
     assert (report.findings[-1].file, report.summary.complete) == (f"slow/{name}", False)
 
 
+@pytest.mark.slow
 def test_a_timeout_while_grouping_stops_other_commands(monkeypatch, capsys):
     write(RING)
     monkeypatch.setattr("momlint.inputs.model._MIN_READ_SECONDS", 0)
@@ -75,6 +76,7 @@ def test_a_timeout_while_grouping_stops_other_commands(monkeypatch, capsys):
     assert f"takes longer than {scaled(0.2):g} s" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_large_environment_file_is_a_gap():
     write({"compose.yaml": BROKER, ".env": "NAME=value\n" * 100_000})
     report = check()

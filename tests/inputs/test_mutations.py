@@ -60,6 +60,7 @@ def mutate(text, rng):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("block", range(400 if ALL else 3))
+@pytest.mark.exhaustive(3)
 def test_mutations_cause_no_internal_error(block, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("MOMLINT_DEBUG", "1")

@@ -33,6 +33,7 @@ def findings(*arguments):
         pytest.param(["--jobs", "2", "--runner", "process"], "<stdin>.yaml", marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.slow
 def test_piped_manifests_are_checked(options, file, pipe):
     pipe(MANIFESTS)
     assert findings("-", *options) == [("MOM801", file)]

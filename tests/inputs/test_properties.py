@@ -37,9 +37,9 @@ def findings_in(folder, findings):
     )
 
 
-@pytest.mark.sampled(3)
 @seeded
 @every_product
+@pytest.mark.slow
 def test_a_copied_environment_repeats_every_finding(kind, seed):
     files = environment(kind, Random(f"copy {kind} {seed}"))
     write(files, "prod")
@@ -54,9 +54,9 @@ def test_a_copied_environment_repeats_every_finding(kind, seed):
     assert after.summary.deployments == 2 * before.summary.deployments
 
 
-@pytest.mark.sampled(3)
 @seeded
 @every_product
+@pytest.mark.slow
 def test_an_unrelated_deployment_changes_no_finding(kind, seed):
     random = Random(f"unrelated {kind} {seed}")
     write(environment(kind, random), "prod")
@@ -67,9 +67,10 @@ def test_an_unrelated_deployment_changes_no_finding(kind, seed):
     assert findings_in("prod", check().findings) == before
 
 
-@pytest.mark.sampled(3)
 @seeded
 @every_product
+@pytest.mark.exhaustive(7)
+@pytest.mark.slow
 def test_every_command_sees_the_same_deployments(kind, seed, repository):
     random = Random(f"commands {kind} {seed}")
     files = environment(kind, random)
@@ -103,6 +104,7 @@ def test_every_command_sees_the_same_deployments(kind, seed, repository):
 @pytest.mark.parametrize(
     "runner", [["--jobs", "2"], ["--runner", "spark", "--spark", "local[2]"]], ids=["jobs", "spark"]
 )
+@pytest.mark.exhaustive(2)
 def test_workers_see_the_same_deployments(runner):
     if "spark" in runner and not os.environ.get("MOMLINT_TEST_SPARK"):
         pytest.skip("needs Spark")
@@ -117,6 +119,7 @@ def test_workers_see_the_same_deployments(runner):
 
 @seeded
 @every_product
+@pytest.mark.slow
 def test_the_host_environment_and_dns_are_not_used(kind, seed, monkeypatch):
     files = environment(kind, Random(f"host {kind} {seed}"))
     hidden = next(iter(files)).partition("/")[0]

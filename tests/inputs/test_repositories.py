@@ -10,7 +10,6 @@ from tests.support.repositories import check
 FOLDERS = sorted((Path(__file__).parent / "repositories").iterdir())
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize("folder", FOLDERS, ids=lambda path: path.name)
 def test_repository(folder, monkeypatch):
     monkeypatch.chdir(folder)

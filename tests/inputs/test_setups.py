@@ -32,7 +32,7 @@ LOOPS = {
 
 
 @pytest.mark.parametrize("files", LOOPS.values(), ids=LOOPS)
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_each_copy_of_an_environment_has_its_own_loop(files):
     write(files, "staging")
     write(files, "production")
@@ -68,6 +68,7 @@ def test_either_script_may_run_last_unless_they_are_numbered(first, second, expe
     assert codes(check()) == expected
 
 
+@pytest.mark.slow
 def test_a_failover_script_that_reverses_a_link_is_not_a_loop():
     failover = "docker exec mq-north rabbitmqctl clear_parameter shovel out\n" + ctl("north", "mq-south")
     write({"compose.yaml": COMPOSE, "setup.sh": HEAD + ctl("south", "mq-north"), "failover.sh": HEAD + failover})

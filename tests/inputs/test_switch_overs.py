@@ -74,6 +74,7 @@ def test_links_that_may_run_together_have_no_switch_over(files):
 @pytest.mark.parametrize(
     ("replicas", "finding", "start"), [(0, "MOM816 warning", "Incomplete"), (1, "MOM801 error", "Failed")]
 )
+@pytest.mark.slow
 def test_a_switch_over_turns_the_loop_into_a_gap(replicas, finding, start):
     write({**MIRRORS, "back.yml": PLAYBOOK % replicas})
     report = check()
@@ -81,6 +82,7 @@ def test_a_switch_over_turns_the_loop_into_a_gap(replicas, finding, start):
     assert verdict(report).startswith(start)
 
 
+@pytest.mark.slow
 def test_a_switch_over_does_not_hide_a_loop_between_other_links():
     third = {"third/out.yaml": mirror("out", "live", "third"), "third/in.yaml": mirror("in", "third", "live")}
     write({**MIRRORS, **third, "back.yml": PLAYBOOK % 0})

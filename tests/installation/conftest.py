@@ -24,3 +24,12 @@ def hooks(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, str]:
     """Return a hook repository made from this checkout, and its commit."""
     where = tmp_path_factory.mktemp("hooks") / "momlint"
     return where, checkout(where)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _compile_on_demand():
+    """Compile only the modules that a test imports. pip would compile every module of each dependency."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PIP_COMPILE", "0")
+        patch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
+        yield

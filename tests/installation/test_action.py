@@ -147,6 +147,7 @@ def test_documented_third_party_actions_are_pinned() -> None:
             assert re.fullmatch(r" # v\d+\.\d+\.\d+", comment), name
 
 
+@pytest.mark.slow
 def test_a_good_workspace(tmp_path: Path) -> None:
     job = Job(tmp_path)
     (job.workspace / "good.mom.yaml").write_text(GOOD)

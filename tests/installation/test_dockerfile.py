@@ -70,6 +70,7 @@ def test_the_image_starts_momlint_unprivileged() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_steps_build_a_working_program(tmp_path: Path) -> None:
     def here(text: str) -> str:
         return re.sub(

@@ -105,6 +105,7 @@ JOURNEYS = {
 
 
 @pytest.mark.parametrize("journey", JOURNEYS)
+@pytest.mark.exhaustive(3)
 def test_a_draft_protects_a_repository(journey: str, momlint: Path, tmp_path: Path) -> None:
     repository = shutil.copytree(CHECKOUT / "tests" / "journeys" / journey, tmp_path / journey)
     draft = done(momlint, "init", "--requirements", ".", cwd=repository)

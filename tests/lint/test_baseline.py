@@ -38,6 +38,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path("estate.yaml").write_text(LOOP)
 
 
+@pytest.mark.slow
 def test_recorded_findings_stay_hidden_when_lines_move(run: Run) -> None:
     assert run("check", "estate.yaml").code == 1
     wrote = run("baseline", "write", "estate.yaml")
@@ -53,6 +54,7 @@ def test_recorded_findings_stay_hidden_when_lines_move(run: Run) -> None:
     assert ran.err == f"momlint: note: momlint-baseline.json hides {len(entries)} findings\n"
 
 
+@pytest.mark.slow
 def test_new_findings_fail(run: Run) -> None:
     run("baseline", "write", "estate.yaml", "-o", "known.json")
     # Add an undeclared subscriber.
@@ -68,6 +70,7 @@ def test_new_findings_fail(run: Run) -> None:
     assert "MOM302" in ran.out
 
 
+@pytest.mark.slow
 def test_a_route_that_gets_worse_is_reported(run: Run) -> None:
     run("baseline", "write", "estate.yaml", "-o", "known.json")
     worse = LOOP.replace("brokers: {1: , 2: , 3: }", "brokers: {1: , 2: , 3: , 4: }")
@@ -79,6 +82,7 @@ def test_a_route_that_gets_worse_is_reported(run: Run) -> None:
     assert [line.split()[1] for line in ran.out.splitlines()] == ["MOM302"]
 
 
+@pytest.mark.slow
 def test_outdated_entries_are_counted(run: Run) -> None:
     run("baseline", "write", "estate.yaml")
     Path("estate.yaml").write_text(LOOP.replace("2: {1: [3]}", "2: {3: [3]}"))
@@ -125,6 +129,7 @@ def test_invalid_baselines(run: Run, content: str, said: str) -> None:
     assert ran.err.count("\n") == 1
 
 
+@pytest.mark.slow
 def test_reports_and_failed_runs_never_overwrite_a_baseline(run: Run) -> None:
     run("baseline", "write", "estate.yaml", "-o", "known.json")
     ran = run("check", "estate.yaml", "--baseline", "known.json", "--output", "known.json")
@@ -154,6 +159,7 @@ def of_rules() -> list[ParameterSet]:
 
 @pytest.mark.parametrize("path", of_rules())
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_findings_of_every_rule_stay_known_when_lines_move(run: Run, path: Path) -> None:
     text = path.read_text()
     code = path.parent.name

@@ -100,7 +100,7 @@ def ignore_entry(code, files, findings):
 
 
 @pytest.mark.parametrize(("code", "files"), [*inputs()])
-@pytest.mark.sampled(12)
+@pytest.mark.slow
 def test_hiding_a_finding_changes_no_state(code, files, tmp_path, monkeypatch):
     write(files)
     shown = report_of(code, files)
@@ -119,7 +119,6 @@ def test_hiding_a_finding_changes_no_state(code, files, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("code", [code for code, rule in RULES.items() if affects_delivery(rule)])
-@pytest.mark.sampled(3)
 def test_a_rule_that_affects_delivery_stops_the_proof_of_a_requirement_on_its_path(code):
     files = ON_A_REQUIRED_ROUTE.get(code) or RULES[code].files(RULES[code].bad)
     write(files)

@@ -41,6 +41,7 @@ def assumed(report):
         (kafka(), "KAFKA_BROKERS", "bus", 9092),
     ],
 )
+@pytest.mark.slow
 def test_a_wrong_port_of_a_stock_broker_fails_the_run(broker, key, address, port):
     deploy(broker, gate={key: f"{address}:{port}"})
     assert verdict(check()).startswith("Proved: 1 service reaches its broker.")

@@ -34,7 +34,6 @@ def errors(report):
 
 
 @pytest.mark.parametrize("name", REFUSED)
-@pytest.mark.sampled(3)
 def test_a_requirement_over_a_refused_link_is_an_error_at_the_cause(name):
     code, files = REFUSED[name]
     write(files)
@@ -47,6 +46,7 @@ def test_a_requirement_over_a_refused_link_is_an_error_at_the_cause(name):
     assert (report.verdict.status, [*states(report).values()]) == (Status.FAILED, ["fails"])
 
 
+@pytest.mark.slow
 def test_a_hidden_cause_fails_no_run():
     write(REFUSED["anonymous"][1])
     assert run("check", ".")[0] == 1
@@ -121,6 +121,7 @@ def test_a_clash_of_client_ids_doubts_only_the_requirements_over_its_links():
     assert states(check(ignore=["MOM809"])) == {"t/#": "doubted", "u/#": "doubted", "v/#": "holds"}
 
 
+@pytest.mark.slow
 def test_strict_fails_on_a_requirement_in_doubt():
     write(ON_A_REQUIRED_ROUTE["MOM817"])
     assert [run("check", ".", *flags)[0] for flags in ([], ["--strict"], ["--strict", "--ignore", "MOM817"])] == [
@@ -131,6 +132,7 @@ def test_strict_fails_on_a_requirement_in_doubt():
 
 
 @pytest.mark.parametrize("code", ["MOM808", "MOM809"])
+@pytest.mark.slow
 def test_a_broken_requirement_gets_no_certificate(code, monkeypatch):
     write(ON_A_REQUIRED_ROUTE[code])
     arguments = "check", ".", "--ignore", code, "--certificate", "proof.cert"
@@ -146,6 +148,7 @@ def test_a_broken_requirement_gets_no_certificate(code, monkeypatch):
     assert (exit_code, "the requirement `t/#`" in output, code in output or "MOM803" in output) == (1, True, True)
 
 
+@pytest.mark.slow
 def test_a_certificate_covers_only_the_requirements_that_hold():
     edge = OPEN + bridge("hub:1883") + bridge("cloud:1883", "u/#")
     needs = TO_HUB, '"u/#": {publishers: [edge], subscribers: [cloud]}'
@@ -164,6 +167,7 @@ def test_a_proof_of_delivery_names_its_assumptions():
     assert verdict["assumptions"] == [{"condition": name, "links": 1} for name in ("connect", "login", "start")]
 
 
+@pytest.mark.slow
 def test_init_drafts_no_requirement_over_a_refused_link():
     write(mosquittos(edge=OPEN + bridge("hub:1883") + bridge("cloud:1883", "u/#"), hub=CLOSED, cloud=OPEN))
     write({"topology.yaml": run("init", "--requirements")[1]})
@@ -177,6 +181,7 @@ def test_a_cluster_with_another_route_is_only_in_doubt():
     assert (states(report), codes(report)) == ({"t.>": "doubted"}, ["MOM808 error"])
 
 
+@pytest.mark.slow
 def test_an_undelivered_requirement_leads_to_a_missing_permission():
     hub = {"/mosquitto/config/mosquitto.conf": OPEN + "acl_file /acl\n", "/acl": "topic readwrite other/#\n"}
     edge = {"/mosquitto/config/mosquitto.conf": OPEN + bridge("hub:1883")}
@@ -185,6 +190,7 @@ def test_an_undelivered_requirement_leads_to_a_missing_permission():
     assert ("edge/mosquitto.conf", 5) in [(related.file, related.span.start.line) for related in error.related]
 
 
+@pytest.mark.slow
 def test_strict_fails_on_a_subscription_in_doubt():
     declared = "momlint: 1\ndeployment: .\nsubscriptions: [{at: hub, filter: 't/#'}]\n"
     write(mosquittos(edge=OPEN + bridge("hub:1883"), hub=CLOSED) | {"topology.yaml": declared})

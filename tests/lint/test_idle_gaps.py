@@ -31,7 +31,7 @@ def project(folder=".", **brokers):
 
 
 @pytest.mark.parametrize("key", [HOST_NAME, ANY_NAME, PORT, NETWORK, REPLICAS])
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 def test_a_gap_matters_only_if_a_broker_of_the_run_may_dial_its_broker(key):
     hub = project("hub", hub=("", key))
     assert verdict_of(hub) == "Nothing to prove"
@@ -52,7 +52,6 @@ def test_a_gap_matters_only_if_a_broker_of_the_run_may_dial_its_broker(key):
         ({"edge": ("cloud", PREFIXED_NAME)}, {"edge": ("cloud", PREFIXED_NAME, "external_links: ['prod-mqtt:cloud']")}),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_gap_matters_only_if_a_value_can_redirect_a_link(idle, deciding):
     assert verdict_of(project(**idle)) == "Proved"
     assert verdict_of(project(**deciding)) == "Incomplete"

@@ -11,8 +11,9 @@ import pytest
 from momlint.cli import main
 from momlint.lint import Options, lint_files
 from tests.products.rabbitmq.definitions import mesh
+from tests.support.paths import TESTS
 
-CASES = Path(__file__).parent / "cases"
+CASES = TESTS / "products" / "cases"
 #: Case → the file and line of its one finding, and its code.
 TOLD = {
     "01-mosq-mutual-both-loop": ("south.conf", 7, "MOM801"),
@@ -47,6 +48,7 @@ def test_each_case_has_its_finding(case: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("case", "sign"), SIGNS)
+@pytest.mark.slow
 def test_an_ignore_comment_above_or_after_the_setting(case: str, sign: str, tmp_path: Path) -> None:
     code = TOLD[case][2]
     files = copied(case, tmp_path)
@@ -60,6 +62,7 @@ def test_an_ignore_comment_above_or_after_the_setting(case: str, sign: str, tmp_
 
 
 @pytest.mark.parametrize(("case", "sign"), SIGNS)
+@pytest.mark.slow
 def test_an_unused_ignore_comment_is_reported(case: str, sign: str, tmp_path: Path) -> None:
     name, line, code = TOLD[case]
     files = copied(case, tmp_path)
@@ -92,6 +95,7 @@ def test_settings_ignore_by_file(case: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("case", TOLD)
+@pytest.mark.slow
 def test_a_baseline_stays_when_lines_move(
     case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -61,9 +61,9 @@ def failing(folder: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[Exceptio
     return set_up
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize("silent", SILENT, ids=" ".join)
 @pytest.mark.parametrize("form", FORMATS)
+@pytest.mark.slow
 def test_the_rest_is_reported(
     form: str, silent: tuple[str, ...], failing: Callable[[Exception], None], run: Run
 ) -> None:
@@ -129,6 +129,7 @@ def test_a_system_error_is_not_an_internal_error(failing: Callable[[Exception], 
     assert "MOM303" in ran.out
 
 
+@pytest.mark.slow
 def test_an_internal_error_prevents_baselines_and_certificates(
     folder: Path, failing: Callable[[Exception], None], run: Run
 ) -> None:

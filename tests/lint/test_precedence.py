@@ -106,6 +106,7 @@ failures:
 """
 
 
+@pytest.mark.slow
 def test_per_file_ignores_do_not_hide_a_loop(run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Ignoring the conflicting routes for one file must reveal the loop that they cause."""
     monkeypatch.chdir(tmp_path)

@@ -42,7 +42,7 @@ def mirror_maker(*flows, more=""):
         (["AB", "CD", "DC"], CUSTOM, "Incomplete"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_unknown_topic_names_matter_only_on_a_cycle_or_a_second_path(flows, setting, expected):
     write({"mm2.properties": mirror_maker(*flows, more=setting)})
     report = check()
@@ -50,6 +50,7 @@ def test_unknown_topic_names_matter_only_on_a_cycle_or_a_second_path(flows, sett
     assert (codes(report), report.summary.links) == ([] if expected == "Proved" else ["MOM816 note"], len(flows))
 
 
+@pytest.mark.slow
 def test_only_inspect_lists_a_gap_that_cannot_matter():
     write({"edge.conf": mosquitto("hub", topic="${TOPIC} both"), "hub.conf": mosquitto()})
     code, output = run("check", "--strict")
@@ -57,6 +58,7 @@ def test_only_inspect_lists_a_gap_that_cannot_matter():
     assert [entry["status"] for entry in inspect()[0]["inputs"]] == ["partial", "read"]
 
 
+@pytest.mark.slow
 def test_only_the_gap_on_the_cycle_gets_a_note():
     write({"left.conf": mosquitto("right", topic="${A} out"), "right.conf": mosquitto("left")})
     write({"leaf.conf": mosquitto("right", topic="${B} in"), "mid.conf": mosquitto("leaf", topic="${C} out")})
@@ -81,6 +83,7 @@ def test_a_similar_name_cannot_matter_on_a_one_way_bridge():
 
 
 @pytest.mark.parametrize(("subscriber", "expected"), [("hub", "Proved"), ("archive", "Incomplete")])
+@pytest.mark.slow
 def test_a_gap_matters_on_the_way_to_a_declared_subscriber(subscriber, expected):
     archive = mosquitto("hub", topic="${TOPIC} in")
     write({"edge.conf": mosquitto("hub"), "hub.conf": mosquitto(), "archive.conf": archive})
@@ -96,6 +99,7 @@ def test_the_suppression_of_a_gap_that_cannot_matter_is_not_unused():
     assert (codes(report), verdict(report)[:6]) == ([], "Proved")
 
 
+@pytest.mark.slow
 def test_a_guessed_input_topic_does_not_raise_a_warning():
     server = "seed_brokers: [kafka.example:9092]"
     pipeline = f"""
@@ -108,6 +112,7 @@ output: {{kafka_franz: {{{server}, topic: sampled}}}}
     assert codes(check(variables={"TOPICS": "sampled"})) == ["MOM816 warning"]
 
 
+@pytest.mark.slow
 def test_a_delivery_that_needs_an_optional_fragment_is_incomplete():
     bridge, file = "connection up\naddress hub\ntopic t/# out", "/conf.d/up.conf"
     script = "echo include_dir /conf.d > /edge.conf\n"

@@ -96,12 +96,12 @@ def lines(found: list[Finding]) -> list[tuple[str, int]]:
     return [(finding.file, finding.span.start.line) for finding in found]
 
 
+@pytest.mark.slow
 def test_a_working_fleet_has_no_finding() -> None:
     write(FLEET)
     assert findings() == []
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("file", "old", "new", "code", "line"),
     [
@@ -113,6 +113,7 @@ def test_a_working_fleet_has_no_finding() -> None:
         (TEMPLATE, "{% for", "start_type lazy\n{% for", "MOM816", 7),
     ],
 )
+@pytest.mark.slow
 def test_one_finding_is_at_the_wrong_value(file: str, old: str, new: str, code: str, line: int) -> None:
     write(FLEET)
     edit(file, old, new)

@@ -214,5 +214,6 @@ def test_random_edits_match_a_fresh_check(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_longer_edit_sequences_match_a_fresh_check(tmp_path: Path) -> None:
     assert len(list(sessions(tmp_path, range(1000, 1040), 10))) == 40

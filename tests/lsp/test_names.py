@@ -64,7 +64,6 @@ def looked_up(
     return opened_of(text, file), found
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(CHECKOUT)))
 def test_every_name_that_is_looked_up_is_known(monkeypatch: pytest.MonkeyPatch, file: str) -> None:
     check_looked_up(monkeypatch, Path(file).read_bytes().decode("utf-8", "replace"), file)
@@ -139,7 +138,7 @@ def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(CHECKOUT)))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(11)
 def test_renaming_changes_no_verdict(file: str) -> None:
     """The findings keep their codes and lines, and the old name is no longer declared."""
     data = Path(file).read_bytes()

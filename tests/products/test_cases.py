@@ -11,7 +11,6 @@ import pytest
 from momlint.findings import Report, Severity
 from momlint.lint import Options, lint_files
 from tests.products.field_cases import CASES, EXPECTED
-from tests.support.budget import one_in
 
 
 def found(report: Report) -> list[tuple[str, str, int]]:
@@ -24,7 +23,6 @@ def found(report: Report) -> list[tuple[str, str, int]]:
 
 
 @pytest.mark.parametrize("case", sorted(EXPECTED))
-@pytest.mark.sampled(3)
 def test_verdict(case: str) -> None:
     files = [str(path) for path in sorted((CASES / case).iterdir())]
     assert found(lint_files(files, Options())) == EXPECTED[case]
@@ -51,7 +49,7 @@ def _busy(text: str) -> str:
 
 
 @pytest.mark.parametrize("change", [_crlf, _commented, _busy], ids=lambda change: change.__name__.strip("_"))
-@pytest.mark.parametrize("case", one_in(3, sorted(EXPECTED)))
+@pytest.mark.parametrize("case", sorted(EXPECTED))
 def test_equivalent_files_give_the_same_findings(case: str, change: object, tmp_path: Path) -> None:
     for path in (CASES / case).iterdir():
         text = change(path.read_text())  # type: ignore[operator]
@@ -61,7 +59,6 @@ def test_equivalent_files_give_the_same_findings(case: str, change: object, tmp_
 
 
 @pytest.mark.parametrize("case", sorted(EXPECTED))
-@pytest.mark.sampled(3)
 def test_an_added_line_moves_findings_by_one(case: str, tmp_path: Path) -> None:
     """The added line is a comment, or a blank line if the format has no comments."""
     for path in (CASES / case).iterdir():
@@ -73,7 +70,6 @@ def test_an_added_line_moves_findings_by_one(case: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("case", sorted(EXPECTED))
-@pytest.mark.sampled(3)
 def test_renamed_brokers_give_the_same_findings(case: str, tmp_path: Path) -> None:
     """Every file and address is renamed, in the same sort order."""
     files = {path.name: path.read_text() for path in sorted((CASES / case).iterdir())}
@@ -166,7 +162,6 @@ def test_a_manifest_with_a_missing_file(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("case", sorted(EXPECTED))
-@pytest.mark.sampled(3)
 def test_import_gives_the_same_codes(case: str, tmp_path: Path) -> None:
     from momlint.cli.converting.importing import import_files
 
@@ -196,6 +191,7 @@ def test_import_keeps_findings_that_span_files(tmp_path: Path, capsys: pytest.Ca
     assert "b.conf:4:17: MOM809" in captured.err
 
 
+@pytest.mark.slow
 def test_fleet_gives_the_same_findings(tmp_path: Path) -> None:
     from momlint.workers.check import check_files
     from momlint.workers.serial import Serial
@@ -232,6 +228,7 @@ def test_a_manifest_can_ignore_findings(entry: str, is_told: bool, tmp_path: Pat
 
 
 @pytest.mark.parametrize("family", ["mosquitto", "nats"])
+@pytest.mark.slow
 def test_further_addresses_are_alternatives(family: str, tmp_path: Path) -> None:
     """A failover address causes no duplicates and removes the single point of failure."""
     if family == "mosquitto":

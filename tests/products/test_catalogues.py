@@ -76,7 +76,6 @@ def test_the_catalogues_and_the_classifications_have_the_same_names():
     assert set(catalogue_of("mosquitto").names()) == classified
 
 
-@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("variable", "tag", "expected"),
     [
@@ -113,7 +112,6 @@ def test_a_topic(config, expected):
     assert found() == expected
 
 
-@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("text", "tag", "expected"),
     [

@@ -61,6 +61,7 @@ def test_one_competitor_is_enough_to_break_never():
     assert codes(brokers, 'topics: {"x.#": {publishers: [shop], never: [stats]}}') == ["MOM819"]
 
 
+@pytest.mark.slow
 def test_a_failed_competitor_takes_no_messages():
     brokers = [shop("east", "west"), relaying("east", "books"), relaying("west", "books"), receiver("books")]
     assert checked(brokers, audited("shop", "books") + "failures: {tolerate: {brokers: 1}}") == []
@@ -89,7 +90,7 @@ def test_a_failed_competitor_takes_no_messages():
         (SPILLS, {"operator_policies": {"message-ttl": 9}}, None),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_dead_letters_need_not_arrive_unless_they_all_expire(arguments, policies, line):
     expected = [] if line is None else [("MOM803", line)]
     local = broker("shop", {"work": ("x", arguments), "audit": ("spill", {})}, **policies)

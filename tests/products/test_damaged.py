@@ -183,6 +183,7 @@ def test_scrambled(name: str) -> None:
 
 @pytest.mark.parametrize("name", WHOLE)
 @pytest.mark.slow
+@pytest.mark.exhaustive(4)
 def test_a_damaged_file_causes_no_internal_error_next_to_a_good_one(name: str, tmp_path: Path) -> None:
     """Run the whole check, from the files to the report."""
     _, data = WHOLE[name]

@@ -60,7 +60,6 @@ LISTENER = "listener 1883\nallow_anonymous true\n"
         ),
     ],
 )
-@pytest.mark.sampled(3)
 def test_mosquitto(lines: str, remote: str, expected: str | None, tmp_path: Path) -> None:
     bridge = f"allow_duplicate_messages false\nconnection up\naddress b.example:1883\n{lines}\n"
     files = {"a.conf": LISTENER + bridge, "b.conf": f"{LISTENER}{remote}\n"}
@@ -288,6 +287,7 @@ def operator_site(name: str, *objects: tuple[str, str]) -> str:
     ("line", "is_lost"),
     [("expires: 0", False), ("expires: 60000", True), ("messageTTL: 60000", True), ("ackMode: no-ack", True)],
 )
+@pytest.mark.slow
 def test_rabbitmq_topology_operator(line: str, is_lost: bool, tmp_path: Path) -> None:
     secret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: up, namespace: b}\n"
     secret += 'stringData: {uri: "amqp://rabbit.a.svc"}\n'

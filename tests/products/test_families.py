@@ -84,7 +84,6 @@ def test_the_example_manifest(manifest: str, tmp_path: Path) -> None:
         ("topic plant/# out\nconnection back\naddress hq.example\ntopic plant/# in", {("MOM801", "mosquitto.conf", 7)}),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_bridge_fault_is_reported_at_its_line(line: str, expected: set[tuple[str, str, int]], tmp_path: Path) -> None:
     north = NORTH.replace("topic plant/# out 1", line)
     assert set(told(tmp_path, both(north), PUBLISHED)) == expected
@@ -98,6 +97,7 @@ def test_a_bridge_fault_is_reported_at_its_line(line: str, expected: set[tuple[s
         ('topic plant/# out 1 "" site/', ("estate.yaml", 5)),
     ],
 )
+@pytest.mark.slow
 def test_the_example_manifest_with_a_fault(line: str, place: tuple[str, int], tmp_path: Path) -> None:
     """The manifest declares no publications. Messages published at hq itself do not satisfy its subscription."""
     files = both(NORTH.replace("topic plant/# out 1", line))
@@ -106,6 +106,7 @@ def test_the_example_manifest_with_a_fault(line: str, place: tuple[str, int], tm
     assert told(tmp_path, files, at_home) == []
 
 
+@pytest.mark.slow
 def test_a_queue_binding_is_a_subscription(tmp_path: Path) -> None:
     """If the manifest declares no subscriptions, the bindings to `amq.topic` count, with dots for slashes."""
     manifest = PUBLISHED.replace('subscriptions: [{at: hq, filter: "plant/#"}]\n', "")
@@ -120,6 +121,7 @@ def test_a_queue_binding_is_a_subscription(tmp_path: Path) -> None:
     assert "MOM803" in {code for code, *_ in found}
 
 
+@pytest.mark.slow
 def test_a_subscription_may_have_the_syntax_of_its_broker(tmp_path: Path) -> None:
     """Messages that `amq.topic` routes to another exchange have no MQTT topic there."""
     manifest = PUBLISHED.replace('filter: "plant/#"', 'filter: "amq.topic.plant.#", syntax: amqp')
@@ -128,6 +130,7 @@ def test_a_subscription_may_have_the_syntax_of_its_broker(tmp_path: Path) -> Non
     assert [code for code, *_ in told(tmp_path, both(), other)] == ["MOM803", "MOM201"]
 
 
+@pytest.mark.slow
 def test_messages_from_other_exchanges_use_their_routing_key_as_topic(tmp_path: Path) -> None:
     """Bridges also carry the messages of an exchange that is bound to `amq.topic`."""
     bound = {"source": "orders", "destination": "amq.topic", "destination_type": "exchange", "routing_key": "eu.#"}
@@ -142,6 +145,7 @@ def test_messages_from_other_exchanges_use_their_routing_key_as_topic(tmp_path: 
     assert found == [("MOM803", "estate.yaml", 5)]
 
 
+@pytest.mark.slow
 def test_a_bridge_does_not_count_as_a_federation_hop(tmp_path: Path) -> None:
     """A message goes from north to hq by MQTT, and on to far by federation with max-hops 1."""
     upstream = {"component": "federation-upstream", "vhost": "/", "name": "hq", "value": {"uri": "amqp://hq.example"}}
@@ -165,6 +169,7 @@ def test_a_bridge_does_not_count_as_a_federation_hop(tmp_path: Path) -> None:
     assert [code for code, *_ in told(tmp_path, files, manifest)] == ["MOM801"]
 
 
+@pytest.mark.slow
 def test_a_bridge_into_nats(tmp_path: Path) -> None:
     files = {
         "edge.conf": "listener 1883\nconnection up\naddress hub.example\ntopic t/# out 0\n",
@@ -340,6 +345,7 @@ def _matches(pattern: list[str], words: tuple[str, ...]) -> bool:
 
 @pytest.mark.parametrize("block", range(3))
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_random_topologies_match_the_model(block: int, tmp_path: Path) -> None:
     seen: Counter[str] = Counter()
     for number in range(30):

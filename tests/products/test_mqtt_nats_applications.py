@@ -8,8 +8,6 @@ from momlint.verdict import Condition, Standing
 from tests.products.compose_clients import check_compose
 from tests.support.repositories import run, write
 
-pytestmark = pytest.mark.sampled(6)
-
 MOSQUITTO = {"image": "eclipse-mosquitto:2.0", "volumes": ["./config:/mosquitto/config"]}
 NATS = {"image": "nats:2.10", "command": "-c /etc/nats.conf", "volumes": ["./nats.conf:/etc/nats.conf"]}
 HASH = (
@@ -140,6 +138,7 @@ def test_user_without_a_password_may_be_a_token(mosquitto):
     assert token not in repr(checked)
 
 
+@pytest.mark.slow
 def test_filters_are_in_the_syntax_of_the_topology(mosquitto, nats, tmp_path):
     hop = mosquitto(ANN, "user ann\ntopic a/#\ntopic read b.c\n", topology="routing: {syntax: nats}").hops["app"]
     assert (hop.readable, hop.writable) == (None, (("a.>", False), ("a", False)))

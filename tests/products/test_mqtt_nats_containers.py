@@ -45,7 +45,6 @@ def peers():
         ("emqx/emqx:5", "/opt/emqx/etc/base.hocon", EMQX, None),
     ],
 )
-@pytest.mark.sampled(3)
 def test_the_mounted_configuration_is_read(image, path, text, command):
     write({"settings": text})
     compose(subject={"image": image, "command": command, "volumes": [f"./settings:{path}"]})

@@ -116,6 +116,7 @@ def test_generated_or_missing_configuration_is_incomplete(line: str, files: Stri
 @pytest.mark.parametrize(
     ("formation", "expected"), [("cluster_formation.classic_config.nodes.1 = rabbit@n1", set()), ("", {"MOM816"})]
 )
+@pytest.mark.slow
 def test_cluster_nodes_with_links_to_a_stock_broker(formation: str, expected: set[str], tmp_path: Path) -> None:
     """The nodes share a cluster name and a shovel. The stock broker declares neither the vhost nor the exchanges."""
     node = {**RABBIT, "volumes": ["./d.json:/d.json", f"./rabbitmq.conf:{RABBIT_CONF}"]}

@@ -73,6 +73,7 @@ def test_a_pattern_that_excludes_the_parent_topic(tmp_path: Path) -> None:
     assert manifest(files, "", tmp_path) == []
 
 
+@pytest.mark.slow
 def test_push_and_pull(tmp_path: Path) -> None:
     """A topic that is both pushed and pulled arrives twice. One two-way connection delivers it once."""
     pull = {"a.conf": mosquitto(("hub", "topic t/# out")), "hub.conf": mosquitto(("a", "topic t/# in"))}
@@ -81,6 +82,7 @@ def test_push_and_pull(tmp_path: Path) -> None:
     assert verdict({**pull, "a.conf": mosquitto(("hub", "topic # both"))}, tmp_path) == [("MOM801", "hub.conf", 4)]
 
 
+@pytest.mark.slow
 def test_wildcards_do_not_match_dollar_topics(tmp_path: Path) -> None:
     """`#` does not send `$SYS` topics back, but an explicit filter does (MQTT 3.1.1, section 4.7.2)."""
     back = {"a.conf": mosquitto(("b", "topic # out")), "b.conf": mosquitto(("a", "topic $SYS/# out"))}
@@ -211,9 +213,9 @@ MOSQUITTO: list[tuple[str, dict[str, list[tuple[str, ...]]], Verdict, tuple[str,
 ]
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("case", MOSQUITTO, ids=lambda case: case[0])
 @pytest.mark.usefixtures("every_gap")
+@pytest.mark.slow
 def test_mosquitto(
     case: tuple[str, dict[str, list[tuple[str, ...]]], Verdict, tuple[str, str, str]], tmp_path: Path
 ) -> None:
@@ -226,6 +228,7 @@ def test_mosquitto(
     assert verdict(files, tmp_path) == left
 
 
+@pytest.mark.slow
 def test_a_shared_subscription_in_a_manifest(tmp_path: Path) -> None:
     """A shared subscription subscribes to the filter after its group name."""
     files = {"a.conf": mosquitto(("b", "topic t/# out")), "b.conf": mosquitto()}
@@ -273,6 +276,7 @@ subscriptions: [{at: hub, filter: prices}, {at: hub, filter: prices}]
         ("", TWO, []),
     ],
 )
+@pytest.mark.slow
 def test_a_copy_for_each_subscription(
     settings: str, more: str, expected: list[tuple[str, str, str, int]], tmp_path: Path
 ) -> None:
@@ -282,6 +286,7 @@ def test_a_copy_for_each_subscription(
     assert manifest(files, "", tmp_path) == ([("warning", "MOM804", "edge.xml", 2)] if settings == EACH else [])
 
 
+@pytest.mark.slow
 def test_copies_for_each_subscription_multiply_along_a_chain(tmp_path: Path) -> None:
     """`far` has two subscriptions, so `hub` sends each message twice. `edge` does the same to `hub`."""
     wanted = TWO.replace("hub", "far")
@@ -308,6 +313,7 @@ def test_a_subscription_too_far_away_makes_no_copy(tmp_path: Path) -> None:
         assert grave(manifest(files, both, tmp_path)) == expected
 
 
+@pytest.mark.slow
 def test_one_limit_of_a_mesh_too_high(tmp_path: Path) -> None:
     """The two-hop connector also delivers `c`'s messages to `a` and `b` through each other."""
     for ttl, expected in (("2", [("MOM804", "a.xml", 2)]), ("1", [])):
@@ -347,6 +353,7 @@ def uplinks(*hosts: str, more: str = "") -> str:
 TAKES = 'leafnodes { listen: "0.0.0.0:7422" }'
 
 
+@pytest.mark.slow
 def test_two_remotes_to_one_cluster(tmp_path: Path) -> None:
     """nats-server 2.9.10 detects a loop with two remotes. Two URLs of one remote are failover addresses."""
     hubs = {"b.conf": nats("b", cluster("h", "c"), TAKES), "c.conf": nats("c", cluster("h", "b"), TAKES)}
@@ -361,6 +368,7 @@ def test_two_remotes_to_one_cluster(tmp_path: Path) -> None:
     assert verdict({"a.conf": nats("a", uplinks("b", "c")), **apart}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_leaf_nodes_and_gateways_make_a_tree_together(tmp_path: Path) -> None:
     """nats-server 2.9.10 detects a leaf of two gateway-joined clusters, but loops if both are leaves of one hub."""
     east, west = gateway("east", "west", "b"), gateway("west", "east", "a")
@@ -381,6 +389,7 @@ def test_leaf_nodes_and_gateways_make_a_tree_together(tmp_path: Path) -> None:
     assert verdict(alone, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_messages_pass_between_gateways_and_leaf_remotes(tmp_path: Path) -> None:
     """On nats-server 2.9.10, every server gets each message once. Routes do not forward in this way."""
     east, west = gateway("east", "west", "b"), gateway("west", "east", "a")
@@ -397,6 +406,7 @@ def test_messages_pass_between_gateways_and_leaf_remotes(tmp_path: Path) -> None
         assert [outcome[0] for outcome in outcomes] == (["MOM803"] if {source, target} == {"hub", "b"} else [])
 
 
+@pytest.mark.slow
 def test_a_leaf_cluster_connects_to_different_hub_servers(tmp_path: Path) -> None:
     """On nats-server 2.9.10, every server gets each message once, whichever hub server it connects to."""
     files = {
@@ -415,6 +425,7 @@ def test_a_leaf_cluster_connects_to_different_hub_servers(tmp_path: Path) -> Non
     assert grave(manifest(files, more, tmp_path)) == []
 
 
+@pytest.mark.slow
 def test_names_that_hubs_refuse(tmp_path: Path) -> None:
     """nats-server 2.9.10 logs `remote leafnode has same cluster name`."""
     hub = {"hub.conf": nats("hub", cluster("h"), TAKES)}
@@ -422,6 +433,7 @@ def test_names_that_hubs_refuse(tmp_path: Path) -> None:
     assert verdict({**hub, "a.conf": nats("a", cluster("i"), uplinks("hub"))}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_a_wrong_name_is_reported_once(tmp_path: Path) -> None:
     """The finding is at the later of two mutual routes, or at the gateway whose own name is wrong."""
     routes = {"a.conf": nats("a", cluster("k", "b")), "b.conf": nats("b", cluster("j", "a"))}
@@ -465,6 +477,7 @@ def test_exports_to_some_accounts(takers: str, expected: Verdict, tmp_path: Path
     assert verdict({"s.conf": text}, tmp_path) == expected
 
 
+@pytest.mark.slow
 def test_the_account_of_a_remote_must_exist(tmp_path: Path) -> None:
     """nats-server 2.9.10 logs `cannot find local account "Z" specified in leafnode remote`."""
     for name, expected in (("Z", [("MOM808", "a.conf", 3)]), ("A", []), ('"$G"', [])):
@@ -517,7 +530,6 @@ def line_of(text: str, part: str, nth: int = 0) -> int:
         ("plant.a+b", False),
     ],
 )
-@pytest.mark.sampled(3)
 def test_wildcards_of_other_protocols_in_bindings(key: str, is_reported: bool, tmp_path: Path) -> None:
     """The binding is checked with and without federation, which makes it a subscription."""
     for kind in ("topic", "direct"):
@@ -528,6 +540,7 @@ def test_wildcards_of_other_protocols_in_bindings(key: str, is_reported: bool, t
         assert verdict({"c.json": text}, tmp_path) == expected
 
 
+@pytest.mark.slow
 def test_direct_exchanges_that_are_alternates_of_each_other(tmp_path: Path) -> None:
     """Messages that neither exchange routes are lost. One finding points to the later line."""
     for kinds, expected in (
@@ -546,6 +559,7 @@ def test_direct_exchanges_that_are_alternates_of_each_other(tmp_path: Path) -> N
         assert verdict({"c.json": text}, tmp_path) == [("MOM811", "c.json", place) for place in places]
 
 
+@pytest.mark.slow
 def test_a_hop_limit_is_not_an_unused_filter(tmp_path: Path) -> None:
     """In a ring of four with two hops, an upstream that one publisher cannot reach still serves the others."""
     ring = {
@@ -575,6 +589,7 @@ def test_a_ring_of_federated_queues(tmp_path: Path) -> None:
 # -- files of several families, and manifests --------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_another_product_echoes_to_a_bridge(tmp_path: Path) -> None:
     """RabbitMQ sends a two-way bridge its own messages back."""
     queues = {"exchanges": [exchange("logs")], "queues": [queue("q")]}

@@ -63,7 +63,6 @@ def links(native: BrokerBuilder) -> list[object]:
         ("mm2", FLOW, "->", "B"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_placeholder_is_incomplete_until_it_has_a_value(kind: str, text: str, before: str, value: str) -> None:
     for placeholder in PLACEHOLDERS:
         template = text.replace(before + value, before + placeholder)
@@ -109,6 +108,7 @@ def test_an_unknown_filter_passes_topics_only_when_widened(kind: str, text: str,
     assert [entry.pattern for link in wide.routes for entry in link.filters if not entry.denied] == [widest]
 
 
+@pytest.mark.slow
 def test_the_enclosing_glob_matches_every_name_of_its_expression() -> None:
     names = ["".join(letters) for size in range(5) for letters in itertools.product("ab.1", repeat=size)]
     for parts in itertools.product(("a", "b?", "a*", "b+", r"\.", r"\.?", r"\d+", "a{0}", "|b"), repeat=3):

@@ -102,6 +102,7 @@ class Gossips(Rumours):
 
 
 @pytest.mark.usefixtures("with_rumours")
+@pytest.mark.slow
 def test_each_section_gets_one_analyser(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(registry, "analysers", lambda: (Gossips(), ROUTED))
     assert {"MOM951", "MOM203"} <= {finding.code for finding in checked("rumours").findings}

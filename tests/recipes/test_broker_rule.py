@@ -56,6 +56,7 @@ def test_no_existing_file_changes(source: CopiedSource) -> None:
     assert source.changed() == []
 
 
+@pytest.mark.slow
 def test_it_applies_to_every_product(source: CopiedSource, tmp_path: Path) -> None:
     files = {"a.conf": mosquitto("hub", topic="# out"), "b/nanomq.conf": NANOMQ, "c.conf": mosquitto("hub")}
     write({**files, "hub.conf": mosquitto()}, tmp_path)

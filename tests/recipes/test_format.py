@@ -67,6 +67,7 @@ def test_only_the_registry_changes(source: CopiedSource) -> None:
     assert source.changed() == [REGISTRY]
 
 
+@pytest.mark.slow
 def test_the_new_format_links_its_brokers(source: CopiedSource, tmp_path: Path) -> None:
     assert [finding["code"] for finding in source.findings(write_site(tmp_path))] == ["MOM801"]
 

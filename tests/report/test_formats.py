@@ -117,6 +117,7 @@ def test_json_has_the_documented_structure() -> None:
 REPORT = jsonschema.Draft202012Validator(report_schema())
 
 
+@pytest.mark.slow
 def test_json_has_a_schema() -> None:
     jsonschema.Draft202012Validator.check_schema(report_schema())
     document = json.loads(json_report.render(report(BLACK_HOLE, ISOLATED, SINGLE_POINT)))
@@ -473,6 +474,7 @@ def shown(text: str) -> str:
     return str(MarkdownIt("gfm-like", {"html": True}).render(text))
 
 
+@pytest.mark.slow
 def test_markdown() -> None:
     text = shown(markdown.render(report(BLACK_HOLE, ISOLATED)))
     rows = re.findall(r"<tr>\n<td>.*?</tr>", text, re.DOTALL)

@@ -13,7 +13,6 @@ import pytest
 from momlint.cli.information.schema import KINDS, schema_of
 from momlint.lint import Options, lint_files
 from momlint.report import render
-from tests.support.budget import one_in
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 
@@ -24,14 +23,15 @@ def validator(name: str) -> jsonschema.Draft202012Validator:
     return jsonschema.Draft202012Validator(schema_of(name))
 
 
-@pytest.mark.parametrize("name", one_in(4, KINDS))
+@pytest.mark.parametrize("name", KINDS)
+@pytest.mark.slow
 def test_each_schema_is_valid(name: str) -> None:
     jsonschema.Draft202012Validator.check_schema(schema_of(name))
     assert schema_of(name)["title"]
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize("code", sorted({path.parent.name for path in EXAMPLES}))
+@pytest.mark.slow
 def test_reports_of_every_rule_fit(code: str) -> None:
     for path in (path for path in EXAMPLES if path.parent.name == code):
         report = lint_files([str(path)], Options(engine="graph"))
@@ -56,6 +56,7 @@ failures:
 
 
 @pytest.mark.usefixtures("folder")
+@pytest.mark.slow
 def test_every_kind_of_change_fits(run: Run) -> None:
     Path("old.yaml").write_text(OLD)
     changed = {
@@ -82,7 +83,6 @@ OVERLAY = (
 )
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.usefixtures("folder")
 @pytest.mark.parametrize(
     "arguments",
@@ -97,6 +97,7 @@ OVERLAY = (
         (*OVERLAY, "--until", "5", "--runs", "2"),
     ],
 )
+@pytest.mark.slow
 def test_simulation_output_matches_its_schema(arguments: tuple[str, ...], run: Run) -> None:
     Path("nothing.txt").write_text("")
     publish = "Publisher publisher3 Publish 2 Ontopic /p00-1 Interval 0"
@@ -127,7 +128,6 @@ BAD = [
 ]
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.usefixtures("folder")
 @pytest.mark.parametrize(("name", "where", "value"), BAD)
 def test_invalid_documents_are_rejected(name: str, where: list[Any], value: object, run: Run) -> None:

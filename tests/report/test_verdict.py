@@ -15,6 +15,7 @@ BRIDGES = str(CHECKOUT / "examples" / "bridges")
 PROVED = str(CHECKOUT / "examples" / "instructions")
 
 
+@pytest.mark.slow
 def test_markdown_and_the_page_show_the_verdict_of_the_text_report(capsys: pytest.CaptureFixture[str]) -> None:
     main(["check", PROVED])
     _, checked, verdict, *details = capsys.readouterr().out.splitlines()

@@ -122,6 +122,7 @@ def test_markdown_counts_the_requirements_that_it_omits() -> None:
 
 
 @pytest.mark.parametrize("length", [1000, 100_000])
+@pytest.mark.slow
 def test_long_requirements_leave_room_for_the_findings(length: int) -> None:
     long = DOUBTED._replace(topic="#" * length)
     text = markdown.render(report(BLACK_HOLE, verdict=with_requirements(*[long] * 40)))

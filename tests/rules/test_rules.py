@@ -89,6 +89,7 @@ def test_fixture_with_nusmv(case: Path) -> None:
 
 
 @pytest.mark.parametrize("name", rule_names(), ids=lambda name: name.code)
+@pytest.mark.every_case
 def test_rule_has_a_description_and_fixtures(name: RuleName) -> None:
     rule = name.load()
     assert (rule.code, rule.id) == (name.code, name.id)
@@ -106,7 +107,7 @@ def test_rule_has_a_description_and_fixtures(name: RuleName) -> None:
 @pytest.mark.parametrize(
     "name", [name for name in rule_names() if name.family not in ("verdict", "changes")], ids=lambda name: name.code
 )
-@pytest.mark.sampled(3)
+@pytest.mark.every_case
 def test_the_wrong_example_has_the_finding_and_the_corrected_one_has_none(name: RuleName) -> None:
     rule = name.load()
     ignore = tuple(often for often, rules in OFTEN.items() if name.code not in rules)

@@ -21,7 +21,7 @@ def repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(("file", "code"), CHANGES.items())
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_one_file_gives_the_report_of_its_deployment(run: Run, file: str, code: str) -> None:
     ran = run(*HOOK, file, "-f", "json")
     assert {finding["code"] for finding in json.loads(ran.out)["findings"] if finding["severity"] == "error"} == {code}
@@ -40,6 +40,7 @@ def test_a_fragment_uses_the_configuration_of_its_folder(run: Run) -> None:
 
 
 @pytest.mark.parametrize("file", ["momlint.toml", "values"])
+@pytest.mark.slow
 def test_changed_settings_check_everything(run: Run, file: str) -> None:
     write_files(Path(), {"momlint.toml": "", "values": "HUB=hub\n"})
     assert run(*HOOK, "--var-file", "values", file) == run("check", ".")
@@ -50,6 +51,7 @@ def test_a_changed_env_file_checks_its_deployment(run: Run) -> None:
     assert "error[MOM801]" in run(*HOOK, "mqtt/.env").out
 
 
+@pytest.mark.slow
 def test_a_changed_recovery_table_checks_its_topology(run: Run) -> None:
     topology = LOOP.partition("routing:")[0] + "failures: {colours: {c: []}, recovery: {file: t.csv}}\n"
     write_files(Path(), {"routed/topology.yaml": topology, "routed/t.csv": "broker,to,via,colours\n1,3,2,c\n2,3,1,c\n"})

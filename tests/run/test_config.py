@@ -151,6 +151,7 @@ def test_unknown_rule_codes(run: Run, folder: Path) -> None:
     assert "momlint.toml: ignore: there is no rule with the code or prefix `MOM33`" in ran.err
 
 
+@pytest.mark.slow
 def test_per_file_ignores_are_relative_to_the_file(run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (folder / "momlint.toml").write_text('[per-file-ignores]\n"old/*.yaml" = ["MOM3"]\n')
     (folder / "old").mkdir()
@@ -172,6 +173,7 @@ def codes(run: Run, *options: str) -> set[tuple[str, str]]:
     return {(finding["code"], finding["severity"]) for finding in found}
 
 
+@pytest.mark.slow
 def test_extending_keeps_what_was_selected(run: Run, folder: Path) -> None:
     Path("x.mom.yaml").write_text(BROKEN)
     everything = codes(run)
@@ -188,6 +190,7 @@ def test_extending_keeps_what_was_selected(run: Run, folder: Path) -> None:
     assert "momlint.toml: extend-select: there is no rule" in run("check", "x.mom.yaml").err
 
 
+@pytest.mark.slow
 def test_severities(run: Run, folder: Path) -> None:
     Path("x.mom.yaml").write_text(BROKEN)
     Path("momlint.toml").write_text('[severity]\nMOM = "note"\nMOM5 = "error"\nMOM203 = "error"\n')
@@ -208,6 +211,7 @@ def test_undecided_and_internal_errors_cannot_be_downgraded(run: Run, folder: Pa
         assert (ran.code, "is always an error" in ran.err) == (2, True)
 
 
+@pytest.mark.slow
 def test_a_configured_baseline(run: Run, folder: Path) -> None:
     Path("x.mom.yaml").write_text(BROKEN)
     Path("momlint.toml").write_text('baseline = "known.json"\n')
@@ -272,7 +276,6 @@ def test_show(run: Run, folder: Path) -> None:
     assert (ran.code, "did you mean `engine`" in ran.err) == (2, True)
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     "text",
     [
@@ -306,6 +309,7 @@ def test_the_schema_agrees_with_the_reader(tmp_path: Path, run: Run, text: str) 
     assert jsonschema.Draft202012Validator(schema).is_valid(tomllib.loads(text)) == read
 
 
+@pytest.mark.slow
 def test_schemas(run: Run) -> None:
     assert run("schema").out == run("schema", "--of", "estate").out
     assert json.loads(run("schema", "--of", "report").out)["$id"] == "urn:momlint:report:1"

@@ -18,7 +18,6 @@ from momlint.simulation.outcomes import DeliveryOutcome
 from momlint.simulation.running import run
 from tests.simulation.designs import script as read
 from tests.simulation.designs import setting
-from tests.support.budget import one_in
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
@@ -58,14 +57,15 @@ def simulated(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict:
     return json.loads(capsys.readouterr().out)["policies"]
 
 
-@pytest.mark.parametrize("topology", one_in(4, ["crash", *(topology for topology, _ in TOPOLOGIES)]))
+@pytest.mark.parametrize("topology", ["crash", *(topology for topology, _ in TOPOLOGIES)])
+@pytest.mark.slow
 def test_examples_have_no_findings(topology: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["check", f"{REPORT}/{topology}.yaml", "--format", "json"]) == 0
     assert json.loads(capsys.readouterr().out)["findings"] == []
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(("topology", "script"), TOPOLOGIES)
+@pytest.mark.slow
 def test_every_policy_delivers_all_events(topology: str, script: str, capsys: pytest.CaptureFixture[str]) -> None:
     policies = simulated(capsys, f"{REPORT}/{topology}.yaml", "--script", f"{REPORT}/{script}.txt", "--all")
     assert tuple(policies) == POLICIES
@@ -75,6 +75,7 @@ def test_every_policy_delivers_all_events(topology: str, script: str, capsys: py
         assert (outcome["lost"], outcome["missed"], outcome["duplicates"], outcome["out_of_order"]) == ([], [], [], [])
 
 
+@pytest.mark.slow
 def test_a_crash_loses_nothing_and_costs_time(capsys: pytest.CaptureFixture[str]) -> None:
     """broker00 takes over the events of broker0. Events that overtake their subscription count as missed."""
     crash = simulated(capsys, f"{REPORT}/crash.yaml", "--script", f"{REPORT}/crash.txt", "--all")
@@ -148,6 +149,7 @@ def test_parallel_runs_match_sequential_runs(tmp_path: Path) -> None:
     assert {row.split(",")[1] for row in rows[1:]} == {"0", "1", "2"}
 
 
+@pytest.mark.slow
 def test_spread_of_many_seeds(capsys: pytest.CaptureFixture[str]) -> None:
     policies = simulated(
         capsys, f"{REPORT}/six-sites-1.yaml", "--script", f"{REPORT}/one-publisher.txt", "--runs", "5", "--seed", "3"

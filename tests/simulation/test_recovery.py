@@ -21,7 +21,7 @@ from momlint.simulation.overlays import SimulatedTopology, shortest_hops, topolo
 from momlint.simulation.pcrt import LARGEST, PcrtRouter, is_newer
 from momlint.simulation.recovering import PROTOCOLS, RecoveryOutcome, RecoverySimulation, recover
 from momlint.simulation.rrl import layers_of
-from tests.support.budget import ALL, one_in
+from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 
 SIX = CHECKOUT / "examples" / "simulation" / "six-brokers.yaml"
@@ -89,6 +89,7 @@ def test_example_failure_scripts(script: str, until: float, fail: float, heal: f
     assert losses["pcrt"] < losses["ospf"]
 
 
+@pytest.mark.slow
 def test_rrl_reroutes_without_notices() -> None:
     for outcome in runs("at 30 fail 2--3\n", 80.0, 3, "rrl"):
         assert {arrival.path for arrival in outcome.arrivals} == {(0, 1, 2), DETOUR}
@@ -206,7 +207,8 @@ def test_converged_paths_follow_the_planned_tables(first: int) -> None:
                     assert cost == nx.dijkstra_path_length(graph, path[0], path[-1])
 
 
-@pytest.mark.parametrize("seed", one_in(4, range(30 if ALL else 10)))
+@pytest.mark.parametrize("seed", range(30 if ALL else 10))
+@pytest.mark.slow
 def test_all_brokers_eventually_agree(seed: int) -> None:
     """Brokers converge after several random failures and recoveries, even with 10% packet loss."""
     text, costed = random_topology(seed)
@@ -228,6 +230,7 @@ def test_all_brokers_eventually_agree(seed: int) -> None:
     pytest.fail(f"they still disagree: {[(r.me, r.view(), r.colour) for r in routers]}")
 
 
+@pytest.mark.slow
 def test_shortest_hops_match_the_planner() -> None:
     """The routers compute the same next hops as the planner for every single link failure."""
     for seed in range(20):
@@ -236,6 +239,7 @@ def test_shortest_hops_match_the_planner() -> None:
             assert shortest_hops(of, colour.down) == colour.hops
 
 
+@pytest.mark.slow
 def test_layers_avoid_their_safe_elements() -> None:
     """Each layer connects all brokers without using its safe links or transiting its safe brokers."""
     for seed in range(20):
@@ -260,6 +264,7 @@ def test_layers_avoid_their_safe_elements() -> None:
                     assert not without & set(map(frozenset, pairwise(walk)))
 
 
+@pytest.mark.slow
 def test_a_full_queue_loses_packets() -> None:
     """At twice the link capacity, about half of the packets are lost and the rest wait in a queue of ten."""
     text = SIX.read_text(encoding="utf-8").replace("interval: 1}", "interval: 0.05}")
@@ -410,6 +415,7 @@ def test_topic_is_not_reported_if_topics_are_unknown(
     assert "topic `data`" not in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_overlapping_failures_are_timed_separately() -> None:
     """Each failure has about the same recovery times as when it happens alone."""
     of = six()
@@ -426,6 +432,7 @@ def test_overlapping_failures_are_timed_separately() -> None:
             assert (convergence.first_delivery is None) == (alone.first_delivery is None)
 
 
+@pytest.mark.slow
 def test_reversed_incident_has_no_recovery_times() -> None:
     """The link recovers before any broker detects its failure, so all agree immediately."""
     of = six()
@@ -491,6 +498,7 @@ def test_broker_colours_suffice_without_link_colours() -> None:
     assert outcome.converged[0].all_agree is not None
 
 
+@pytest.mark.slow
 def test_recovered_broker_retransmits_pending_notices() -> None:
     """Broker 2 fails just after notifying 3 of a dead link, before the acknowledgement arrives."""
     of = topology(

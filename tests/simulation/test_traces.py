@@ -45,8 +45,8 @@ def violations(text: str) -> list[FailoverViolation]:
     return DeliveryAnalysis(loaded, Request(lambda code: True)).case.violations()
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("code", "text"), cases("MOM826", "MOM827", "MOM828", "MOM829"))
+@pytest.mark.slow
 def test_failover_traces_replay(code: str, text: str) -> None:
     found = [candidate for candidate in violations(text) if candidate.code == code]
     assert found
@@ -54,6 +54,7 @@ def test_failover_traces_replay(code: str, text: str) -> None:
         assert follow(violation.world, violation.trace, [replayed.step for replayed in violation.replayed])
 
 
+@pytest.mark.slow
 def test_invalid_trace_does_not_replay() -> None:
     """Removing any step makes the trace impossible or removes the fault."""
     (text,) = (case.values[1] for case in cases("MOM827"))
@@ -162,6 +163,7 @@ def compare(seed: int) -> set[str]:
     return set(found)
 
 
+@pytest.mark.slow
 def test_random_designs() -> None:
     found: set[str] = set()
     for seed in range(FEW):
@@ -171,7 +173,7 @@ def test_random_designs() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("part", range(4))
-@pytest.mark.exhaustive(2)
+@pytest.mark.exhaustive
 def test_many_random_designs(part: int) -> None:
     passed, found = 0, set()
     for seed in range(part, DESIGNS, 4):

@@ -115,6 +115,7 @@ LTLSPEC G loc = 1
 """
 
 
+@pytest.mark.slow
 def test_a_tiny_model() -> None:
     first, second, third = run(nusmv(), MODEL)
     assert [first.holds, second.holds, third.holds] == [False, True, False]
@@ -124,6 +125,7 @@ def test_a_tiny_model() -> None:
     assert [(a.holds, a.counterexample) for a in without] == [(False, None), (True, None), (False, None)]
 
 
+@pytest.mark.slow
 def test_the_other_layout_of_the_program() -> None:
     """`set default_trace_plugin 1` prints all variables in each state."""
     model = MODEL.replace("VAR", "VAR same : {7, 8};\nASSIGN init(same) := 7; next(same) := same;\nVAR", 1)
@@ -149,6 +151,7 @@ def _file(text: str) -> str:
     return file.name
 
 
+@pytest.mark.slow
 def test_the_command_line_is_nusmvs_own() -> None:
     program = nusmv()
     content = subprocess.run([program, "-h"], capture_output=True, text=True, check=False)

@@ -45,6 +45,7 @@ def test_the_solver_agrees_with_the_graph_engine(run: Run, topologies: str, solv
     assert (spread.code, spread.out) == (with_solver.code, with_solver.out)
 
 
+@pytest.mark.slow
 def test_the_report_names_the_solver(run: Run, topologies: str, tmp_path: Path) -> None:
     file = str(next(Path(topologies).rglob("00000.mom.yaml")))
     for options, said in (
@@ -60,6 +61,7 @@ def test_the_report_names_the_solver(run: Run, topologies: str, tmp_path: Path) 
     assert "bitwuzla confirmed the result." in run("check", "bridged.yaml").out
 
 
+@pytest.mark.slow
 def test_an_unknown_solver(run: Run, topologies: str, tmp_path: Path) -> None:
     ran = run("check", topologies, "--solver", "abacus")
     assert (ran.code, ran.out) == (2, "")

@@ -36,6 +36,7 @@ def limits_of(seconds: float) -> SolverLimits:
 
 
 @pytest.mark.parametrize("kind", SOLVERS)
+@pytest.mark.slow
 def test_a_long_call_is_interrupted_and_the_next_one_works(kind):
     script, seconds = pigeonhole(16), scaled(0.2)
     assert SOLVERS[kind](EASY, limits_of(60))

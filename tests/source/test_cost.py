@@ -5,6 +5,8 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
 
 def test_the_import_is_cheap() -> None:
     code = "import sys, momlint.source; print(' '.join(sorted(sys.modules)))"
@@ -13,6 +15,7 @@ def test_the_import_is_cheap() -> None:
     assert not heavy & set(loaded)
 
 
+@pytest.mark.slow
 def test_garbage_collector_state_is_restored() -> None:
     code = """
 import gc

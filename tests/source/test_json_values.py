@@ -23,6 +23,7 @@ def plain(value):
     return value and (json.loads(value.value) if value.plain else value.value)
 
 
+@pytest.mark.slow
 def test_mutations_agree_with_python():
     chance = random.Random(1)
     text = '{"e": "", "f": true, "a": [1, -2.5e3, true, null, {}], "b\\n": {"c": "\\u00e9\\"", "d": []}} '

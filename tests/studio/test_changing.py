@@ -67,7 +67,6 @@ def change(folder: Path, text: str, do: str, **asked: Any) -> tuple[str, str]:
 BROKER: dict[str, Any] = {"site": "", "address": "", "tags": [], "processing_ms": "", "transit": True}
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("name", "fields", "old", "new"),
     [
@@ -84,6 +83,7 @@ BROKER: dict[str, Any] = {"site": "", "address": "", "tags": [], "processing_ms"
         ("c", {}, "    site: y     # far away\n    processing_ms: 2\n", ""),
     ],
 )
+@pytest.mark.slow
 def test_attributes_of_a_broker(tmp_path: Path, name: str, fields: dict[str, Any], old: str, new: str) -> None:
     says, after = change(tmp_path, TEXT, "change-broker", old=name, name=name, **{**BROKER, **fields})
     assert TEXT.count(old) == 1
@@ -91,6 +91,7 @@ def test_attributes_of_a_broker(tmp_path: Path, name: str, fields: dict[str, Any
     assert says == f"Broker {name} changed."
 
 
+@pytest.mark.slow
 def test_renaming_a_broker_updates_all_references(tmp_path: Path) -> None:
     fields = {**BROKER, "site": "x", "tags": ["eu", "old"], "address": "10.0.0.1"}
     _, after = change(tmp_path, TEXT, "change-broker", old="b", name="hub", **fields)
@@ -114,7 +115,6 @@ def test_renaming_a_broker_updates_all_references(tmp_path: Path) -> None:
 LINK: dict[str, Any] = {"cost": "", "cost_back": "", "latency_ms": "", "latency_ms_back": "", "availability": ""}
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("name", "fields", "changes"),
     [
@@ -169,6 +169,7 @@ LINK: dict[str, Any] = {"cost": "", "cost_back": "", "latency_ms": "", "latency_
         ),
     ],
 )  # fmt: skip
+@pytest.mark.slow
 def test_a_link(tmp_path: Path, name: str, fields: dict[str, Any], changes: list[tuple[str, str]]) -> None:
     wanted = TEXT
     for old, new in changes:
@@ -179,6 +180,7 @@ def test_a_link(tmp_path: Path, name: str, fields: dict[str, Any], changes: list
     assert says == f"Link {name} changed."
 
 
+@pytest.mark.slow
 def test_an_unchanged_form_is_not_an_edit(tmp_path: Path) -> None:
     file = tmp_path / "topology.yaml"
     file.write_text(TEXT)
@@ -200,7 +202,7 @@ def test_an_unchanged_form_is_not_an_edit(tmp_path: Path) -> None:
         ("u", {"publishers": [], "subscribers": ["b", "c"]}, [("    publishers:\n      - a   # by the press\n", "")]),
     ],
 )  # fmt: skip
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_topic(tmp_path: Path, name: str, fields: dict[str, Any], changes: list[tuple[str, str]]) -> None:
     wanted = TEXT
     for old, new in changes:
@@ -258,6 +260,7 @@ FILTERS = """\
         ),
     ],
 )  # fmt: skip
+@pytest.mark.slow
 def test_filters_of_a_link(tmp_path: Path, asked: Any, changes: list[tuple[str, str]]) -> None:
     wanted = BRIDGED
     for old, new in changes:
@@ -267,6 +270,7 @@ def test_filters_of_a_link(tmp_path: Path, asked: Any, changes: list[tuple[str, 
     assert change(tmp_path, BRIDGED, "change-link", old="a->b", filters=asked, **fields)[1] == wanted
 
 
+@pytest.mark.slow
 def test_limits_of_a_link(tmp_path: Path) -> None:
     fields = {**LINK, "name": "up", "from": "b", "to": "c", "connection": "uplink", "max_hops": "2", "filters": None}
     _, after = change(tmp_path, BRIDGED, "change-link", old="b->c", **{**fields, "one_way": False})
@@ -290,6 +294,7 @@ def test_subscriptions_and_publications(tmp_path: Path) -> None:
     assert after == BRIDGED + 'publications:\n  - {at: a, filter: "x/#"}\n'
 
 
+@pytest.mark.slow
 def test_a_specification_is_removed_with_its_subject(tmp_path: Path) -> None:
     says, after = change(tmp_path, TEXT, "remove-broker", name="b")
     assert says == (
@@ -326,7 +331,6 @@ def test_a_specification_is_removed_with_its_subject(tmp_path: Path) -> None:
         ("remove-interest", {"section": "subscriptions", "number": 7, "at": "a", "filter": "x"}, "no such"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_an_impossible_edit_is_explained(tmp_path: Path, do: str, asked: dict[str, Any], said: str) -> None:
     file = tmp_path / "topology.yaml"
     file.write_text(TEXT)

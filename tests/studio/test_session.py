@@ -55,6 +55,7 @@ def test_findings_are_live_and_saving_keeps_comments(tmp_path: Path) -> None:
     assert session.changed() == []
 
 
+@pytest.mark.slow
 def test_undo_works_after_saving(tmp_path: Path) -> None:
     session = opened(tmp_path)
     session.change(ask(session, do="remove-link", name="a--b"))
@@ -76,6 +77,7 @@ def test_a_simulated_failure_loses_topics_and_selects_its_colour(tmp_path: Path)
     assert says == "No scenario covers the failure of link 1--2 and link 1--3, so no recovery routes apply."
 
 
+@pytest.mark.slow
 def test_two_failures_at_once_without_recovery_rows(tmp_path: Path) -> None:
     text = LINE.replace("  - {between: [b, c]}\n", "  - {between: [b, c]}\n  - {between: [a, c]}\n")
     session = opened(tmp_path, text)
@@ -91,6 +93,7 @@ def test_two_failures_at_once_without_recovery_rows(tmp_path: Path) -> None:
     assert not any(len(scenario["links"]) == 2 for scenario in session.data()["estates"][0]["states"])
 
 
+@pytest.mark.slow
 def test_a_large_topology_traces_only_the_selected_colour(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.studio.session.MAX_TRACES", 5)
     session = opened(tmp_path, TRIANGLE)
@@ -108,6 +111,7 @@ def test_a_large_topology_traces_only_the_selected_colour(tmp_path: Path, monkey
     assert followed() == ["1", "3"]
 
 
+@pytest.mark.slow
 def test_undo_restores_the_layout(tmp_path: Path) -> None:
     session = opened(tmp_path)
     before = session.data()["estates"][0]["boxes"]
@@ -116,6 +120,7 @@ def test_undo_restores_the_layout(tmp_path: Path) -> None:
     assert session.data()["estates"][0]["boxes"] == before
 
 
+@pytest.mark.slow
 def test_only_the_topology_files_of_a_folder_are_editable(tmp_path: Path) -> None:
     first, second, compose = (tmp_path / name for name in ("a.mom.yaml", "b.mom.yaml", "compose.yaml"))
     first.write_text(LINE)
@@ -154,6 +159,7 @@ def test_line_ends_and_the_byte_order_mark_are_kept(tmp_path: Path) -> None:
     assert file.read_bytes() == b"\xef\xbb\xbf" + LINE.replace("copper", "fibre").replace("\n", "\r\n").encode()
 
 
+@pytest.mark.slow
 def test_an_edit_changes_the_included_file_that_declares_the_element(tmp_path: Path) -> None:
     (tmp_path / "links.yaml").write_text("# cables\nlinks:\n  - {between: [a, b]}\n")
     session = opened(tmp_path, "momlint: 1\nbrokers: {a: , b: , c: }\ninclude: [links.yaml]\n")
@@ -222,6 +228,7 @@ def test_an_include_from_outside_is_neither_shown_nor_written(tmp_path: Path, ho
     assert "it is outside the root" in str(page_data["findings"])
 
 
+@pytest.mark.slow
 def test_a_file_replaced_by_a_symlink_to_outside_is_refused(tmp_path: Path) -> None:
     """Replace a file of the topology while the studio is running."""
     folder, secret = tmp_path / "folder", tmp_path / "secret.yaml"

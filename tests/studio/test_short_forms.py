@@ -117,6 +117,7 @@ def meaning_after(text: str, change: Callable[[Editing], None]) -> object:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(60 if ALL else 10))
+@pytest.mark.exhaustive(3)
 def test_an_edit_means_the_same_in_every_form(seed: int) -> None:
     rng = random.Random(seed)
     data = long_form(rng)

@@ -24,6 +24,7 @@ def test_threads_get_different_ports():
     assert len(set(ports)) == 400
 
 
+@pytest.mark.slow
 def test_another_process_gets_ports_of_another_block():
     own_blocks = {port // BLOCK_SIZE for port in free_ports(MOST_OF_A_BLOCK)}
     program = "from tests.support.ports import free_ports; print(free_ports(10))"

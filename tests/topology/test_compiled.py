@@ -90,7 +90,6 @@ def a_folder(path: Path) -> None:
     ids=lambda spoil: spoil.__name__,
 )
 @pytest.mark.parametrize("text", [EXAMPLE_YAML, WRONG], ids=["right", "wrong"])
-@pytest.mark.sampled(3)
 def test_unusable_schema_falls_back_to_the_models(text: str, spoil: Callable[[Path], None], compiled: Path) -> None:
     """The fallback gives the same topology and problems."""
     assert not uses_the_models()

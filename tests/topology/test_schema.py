@@ -51,7 +51,7 @@ def test_the_example_is_accepted(validator: jsonschema.Draft202012Validator) -> 
         with_(brokers={"1": {"address": 10.1, "tags": ["a", 1, True]}}),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_accepted(validator: jsonschema.Draft202012Validator, document: Any) -> None:
     """Optional fields and alternative forms are valid."""
     assert list(validator.iter_errors(document)) == []
@@ -193,11 +193,13 @@ def test_every_field_is_described() -> None:
     assert not re.search(r'"default": (null|""|\[\])', str(schema))
 
 
+@pytest.mark.slow
 def test_the_schema_does_not_change_from_run_to_run() -> None:
     """Two calls return equal schemas."""
     assert json_schema() == json_schema()
 
 
+@pytest.mark.slow
 def test_schema_uses_british_spelling() -> None:
     """Descriptions spell "colour" as the YAML key does."""
     assert "color" not in str(json_schema())

@@ -68,6 +68,7 @@ def test_a_wrong_kind_is_one_error() -> None:
     assert "not the string `mosquito`; did you mean `mosquitto`?" in output
 
 
+@pytest.mark.slow
 def test_the_registry_alone_defines_the_kinds(monkeypatch: pytest.MonkeyPatch) -> None:
     assert {offer.label for offer in offers("brokers:\n  a:\n    kind: ", DeclaredNames())} == set(PRODUCTS)
     monkeypatch.setitem(PRODUCTS, "new", PRODUCTS["mosquitto"])

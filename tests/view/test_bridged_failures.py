@@ -148,6 +148,7 @@ def served(topology: Topology) -> tuple[dict[tuple[str, str, str], bool], bool]:
 
 @pytest.mark.parametrize("block", range(30 if ALL else 4))
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_losses_agree_with_brute_force(block: int) -> None:
     rng = random.Random(f"relayed failures {block}")
     tried = something = 0

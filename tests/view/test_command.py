@@ -26,6 +26,7 @@ def run(*arguments: str) -> int:
         return int(stop.code or 0)
 
 
+@pytest.mark.slow
 def test_a_page_is_written_whatever_is_found(tmp_path: Path) -> None:
     out = tmp_path / "report.html"
     assert run("view", "-q", str(CHECKOUT / "examples" / "six-brokers" / "misrouted.yaml"), "-o", str(out)) == 0
@@ -46,6 +47,7 @@ def test_a_terminal_gets_the_address_of_what_a_pipe_gets(
     assert (address, file.read_text(encoding="utf-8")) == (f"Wrote {file.as_uri()}", piped)
 
 
+@pytest.mark.slow
 def test_an_option_of_the_svg_gets_a_warning_on_a_page(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("view", "-q", TRIANGLE, "--scenario", "3", "-o", str(tmp_path / "report.html")) == 0
     assert "need --svg" in capsys.readouterr().err
@@ -75,6 +77,7 @@ def test_invalid_options_are_reported(options: tuple[str, ...], said: str, capsy
     assert said in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_system_without_graphviz_gets_a_diagram_and_a_warning(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -86,6 +89,7 @@ def test_a_system_without_graphviz_gets_a_diagram_and_a_warning(
     assert "warning: Graphviz cannot be loaded" in err
 
 
+@pytest.mark.slow
 def test_several_topologies_need_a_selection(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("view", "-q", str(CHECKOUT / "examples" / "six-brokers"), "--svg") == 2
     assert "choose one with --topology" in capsys.readouterr().err
@@ -115,6 +119,7 @@ def test_standard_input_is_drawn(
     )
 
 
+@pytest.mark.slow
 def test_proof_coverage_lists_unused_lines(tmp_path: Path) -> None:
     """Check that the triangle's routes to broker 1, which receives nothing, are listed as in `check --coverage`."""
     out = tmp_path / "page.html"

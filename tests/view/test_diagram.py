@@ -61,6 +61,7 @@ def test_duplicates_mark_both_parallel_bridges(tmp_path: Path) -> None:
     assert [link.filters for link in picture.links if link.fault == "fault"] == [("t/#",), ("t/+",)]
 
 
+@pytest.mark.slow
 def test_similar_edges_collapse_and_unusual_ones_stay_visible(tmp_path: Path) -> None:
     edges = {f"edge{n}": bridge(f"up{n}", "hub", f"site/{n}/# out") for n in range(22)}
     edges["edge3"] = bridge("up3", "hub", "sight/3/# out")

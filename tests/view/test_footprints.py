@@ -8,7 +8,6 @@ import pytest
 from momlint.lint import Options
 from momlint.view import bridged, footprints
 from momlint.view.gathering import PageOptions, SimulatedFailure, gather
-from tests.support.budget import one_in
 
 FILTERS = [{"filter": "a/#"}, {"filter": "a/+/x"}, {"filter": "b/#"}, {"filter": "a/#", "strip": "a/", "add": "b/"}]
 FILTERS += [{"filter": "b/#", "add": "c/"}, {"filter": "#"}]
@@ -57,7 +56,9 @@ def contents(picture):
     return sorted(flows), sorted(deliveries), sorted(picture.topics)
 
 
-@pytest.mark.parametrize("seed", one_in(8, range(40)))
+@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.exhaustive(3)
+@pytest.mark.slow
 def test_sharing_changes_no_flow_and_no_path(seed, tmp_path, monkeypatch):
     file = tmp_path / "topology.yaml"
     file.write_text(json.dumps(random_fleet(random.Random(seed))))
@@ -83,7 +84,7 @@ def test_the_leaves_of_a_hub_share_one_search(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", one_in(3, range(5)))
+@pytest.mark.parametrize("seed", range(5))
 def test_topics_keep_their_receivers_beyond_the_limit_of_paths(seed, tmp_path, monkeypatch):
     file = tmp_path / "fleet.mom.yaml"
     file.write_text(json.dumps(random_fleet(random.Random(seed))))

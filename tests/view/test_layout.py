@@ -39,6 +39,7 @@ def test_brokers_are_separate_and_inside_the_frame(brokers: int, links: list[tup
     assert all(abs(x - u) > 160 or abs(y - v) > 28 for (x, y), (u, v) in itertools.combinations(layout.centres, 2))
 
 
+@pytest.mark.slow
 def test_the_layout_is_reproducible() -> None:
     rng = random.Random(5)
     graph = ((30, 28),) * 80, tuple(Edge(i, rng.randrange(i)) for i in range(1, 80))

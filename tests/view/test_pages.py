@@ -72,6 +72,7 @@ def test_json_in_a_script_cannot_end_it() -> None:
     assert json.loads(text) == {"a": EVIL, "b": "<!--<script"}
 
 
+@pytest.mark.slow
 def test_the_page_loads_nothing() -> None:
     found = _page("triangle/topology.yaml")
     assert not [attributes for _, attributes in found.elements if "src" in attributes]
@@ -81,6 +82,7 @@ def test_the_page_loads_nothing() -> None:
     assert not re.search(r"\b(fetch|XMLHttpRequest|WebSocket|EventSource|sendBeacon|innerHTML|eval|import)\b", script)
 
 
+@pytest.mark.slow
 def test_its_policy_names_what_it_runs_and_nothing_else() -> None:
     found = _page("triangle/topology.yaml")
     (policy,) = [
@@ -112,6 +114,7 @@ def _finding(data: dict[str, Any], code: str) -> dict[str, Any]:
     return next(finding for finding in data["findings"] if finding["code"] == code)
 
 
+@pytest.mark.slow
 def test_a_finding_shows_the_expected_path() -> None:
     found = _page("six-brokers/misrouted.yaml")
     finding = _finding(found.data, "MOM303")
@@ -207,6 +210,7 @@ def test_the_diagram_in_the_docs_is_current() -> None:
     assert drawn == (CHECKOUT / "docs" / "images" / "view-triangle.svg").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 def test_the_diagram_in_the_readme_is_current() -> None:
     (picture,) = gather([str(EXAMPLES / "requirements" / "topology.yaml")], Options(engine="graph")).pictures
     assert svg(picture) == (CHECKOUT / "docs" / "images" / "view-requirements.svg").read_text(encoding="utf-8")

@@ -25,6 +25,7 @@ def files(folder: Path, seconds: float) -> list[str]:
     return [str(path)]
 
 
+@pytest.mark.slow
 def test_a_small_job_runs_serially(tmp_path: Path) -> None:
     choice = choose(files(tmp_path, 0.1), RunnerOptions("auto"))
     assert isinstance(choice.runner, Serial)

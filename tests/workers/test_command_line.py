@@ -83,6 +83,7 @@ def test_a_pool_loads_no_spark(many: Path) -> None:
     subprocess.run([sys.executable, "-c", script], check=True, capture_output=True, env=environment)
 
 
+@pytest.mark.slow
 def test_a_missing_spark_extra_is_a_usage_error(run: Run, many: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from importlib.metadata import PackageNotFoundError
 

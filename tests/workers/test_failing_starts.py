@@ -71,6 +71,7 @@ def test_settings_that_spark_refuses_once_it_has_started(
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize(("how", "code"), [("SIGTERM", 143), ("SIGHUP", 129), ("SIGINT", 130)])
 @pytest.mark.parametrize("at_work", [False, True])
+@pytest.mark.exhaustive(6)
 def test_a_signal_leaves_no_processes_or_files(
     how: str, code: int, at_work: bool, needs_spark: None, tmp_path: Path
 ) -> None:
@@ -140,6 +141,7 @@ def _parent_command(pid: int) -> bytes:
         return b""
 
 
+@pytest.mark.exhaustive
 def test_workers_without_the_packages(needs_spark: None, tmp_path: Path) -> None:
     venv.create(tmp_path / "bare", with_pip=False)
     ran = check(tmp_path, PYSPARK_PYTHON=str(tmp_path / "bare" / "bin" / "python"))

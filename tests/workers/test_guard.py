@@ -31,6 +31,7 @@ def run_commands(*orders: str, limits: ShardLimits = LIMITS) -> list[str]:
         return [said.text for _, said in guard.run(ScriptedWork(orders), range(len(orders)))]
 
 
+@pytest.mark.slow
 def test_results_come_in_order_with_their_units() -> None:
     with ChildSupervisor(LIMITS) as guard:
         assert list(guard.run(ScriptedWork(("a", "b", "c")), [2, 0])) == [
@@ -84,6 +85,7 @@ def test_a_crash_affects_only_its_own_unit(order: str, reason: str) -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.slow
 def test_a_process_limit_counts_cpu_time() -> None:
     """The child needs 0.6 s of elapsed time, but uses the CPU for only a part of it."""
     program = "import time\nfrom tests.support.timing import use_cpu\nprint(flush=True)\ninput()\n"

@@ -47,6 +47,7 @@ def planned(text: str, folder: Path, runner: Runner, target: float) -> None:
 
 
 @pytest.mark.parametrize("target", [1e-9, 1e-3, 100.0])
+@pytest.mark.slow
 def test_a_split_plan_has_the_same_routes(target: float, tmp_path: Path) -> None:
     planned(large_topology(4, 4, 0), tmp_path / "tables.parquet", Serial(), target)
 

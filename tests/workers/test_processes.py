@@ -100,6 +100,7 @@ def test_a_hanging_file_is_undecided_and_others_are_unaffected(
 # Each limit fails at a different point, and not every failure raises MemoryError.
 @pytest.mark.slow
 @pytest.mark.parametrize("mebibytes", [640, 680, 700])
+@pytest.mark.exhaustive(3)
 def test_a_file_that_exceeds_the_memory_limit_is_undecided(many: list[str], tmp_path: Path, mebibytes: int) -> None:
     large = tmp_path / "large.mom.yaml"
     large.write_text("momlint: 1\nbrokers:\n" + "".join(f"  b{i}: {{site: s}}\n" for i in range(400_000)))

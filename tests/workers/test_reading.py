@@ -74,6 +74,7 @@ def test_the_driver_reads_no_broker_of_a_large_deployment(shape: str, tmp_path: 
     assert [*map(type, runner.jobs)] == [ReadFiles, AttemptLargeFile]
 
 
+@pytest.mark.slow
 def test_the_driver_reads_the_files_of_a_lost_block(tmp_path: Path) -> None:
     class LosingFirstBlock(ThroughArrow):
         def run(self, work, seconds):
@@ -87,6 +88,7 @@ def test_the_driver_reads_the_files_of_a_lost_block(tmp_path: Path) -> None:
     assert rendered(report) == rendered(lint_files(files, options))
 
 
+@pytest.mark.slow
 def test_a_file_that_no_worker_can_read_is_reported(tmp_path: Path) -> None:
     files, _ = searched(write_fleet(tmp_path, 2))
     (tmp_path / "edge1.conf").write_text((tmp_path / "edge1.conf").read_text() + "#" * 2000)
@@ -106,7 +108,6 @@ def test_a_worker_hands_back_a_deployment_whose_queries_are_worth_distributing(t
     assert CheckColours in jobs[2:]
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize("name", INPUTS)
 def test_workers_keep_evaluated_passwords_masked(name: str, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)

@@ -109,7 +109,7 @@ def write_damaged(rng: random.Random) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(examples(150)))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_blocks_give_the_same_report(seed: int) -> None:
     rng = random.Random(seed)
     write_damaged(rng)

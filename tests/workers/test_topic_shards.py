@@ -35,6 +35,7 @@ def ring(folder: Path, families: int) -> list[str]:
 
 
 @pytest.mark.parametrize("families", [2, 160], ids=["by origin", "by family"])
+@pytest.mark.exhaustive(2)
 def test_a_pool_gives_the_same_report(tmp_path: Path, families: int) -> None:
     files = ring(tmp_path, families)
     expected = lint_files(files, OPTIONS)
@@ -65,6 +66,7 @@ def assert_equal_reports(files: list[str], runner: Runner) -> None:
 
 
 @pytest.mark.parametrize("shape", ["standby", "dual-homed", "loop"])
+@pytest.mark.exhaustive(3)
 def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> None:
     files = fleet_with_colours(tmp_path, shape)
     with Processes(1, ShardLimits()) as pool:

@@ -44,6 +44,7 @@ def helps(report: object, code: str) -> list[str]:
         ),
     ],
 )
+@pytest.mark.slow
 def test_loop_help_names_what_to_remove(case: str, help_: str) -> None:
     assert helps(lint_files([str(path) for path in sorted((CASES / case).iterdir())], Options()), "MOM801") == [help_]
 

@@ -27,7 +27,7 @@ BLOCKS = (130, 6)
 )
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", GENERATORS)
-@pytest.mark.exhaustive(2)
+@pytest.mark.exhaustive(7)
 def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> None:
     rng = random.Random(f"relay {block}")
     seen: set[str] = set()
@@ -77,7 +77,6 @@ def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> 
 
 @pytest.mark.parametrize("syntax", ["mqtt", "amqp", "nats", "jms", "kafka"])
 @pytest.mark.parametrize("glued", [False, True])
-@pytest.mark.sampled(3)
 def test_filters_match_what_regular_expressions_match(syntax: str, glued: bool) -> None:
     from momlint.analysers.bridged.matching.patterns import Language, TopicSets, whole
 

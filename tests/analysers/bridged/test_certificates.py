@@ -35,6 +35,7 @@ def _in_empty_folder(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("packaging", [{}, {"compose.yaml": COMPOSE}, {"topology.yaml": MANIFEST}])
+@pytest.mark.slow
 def test_a_certificate_verifies_after_a_move_and_not_after_an_edit(packaging):
     write(RING | packaging, "old/site")
     assert certify("old", file="old/proof.cert") == 0

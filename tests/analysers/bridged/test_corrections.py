@@ -49,6 +49,7 @@ def fixed() -> FixResult:
 
 
 @pytest.mark.parametrize("head", [MANIFEST, DESCRIBED])
+@pytest.mark.slow
 def test_a_misspelt_filter_is_located_and_fixed(head: str) -> None:
     bridge("alarms/# out", "telemtry/# out 1", head=head)
     assert located() == ("edge.conf", 5, "change `telemtry` to `telemetry`")
@@ -56,6 +57,7 @@ def test_a_misspelt_filter_is_located_and_fixed(head: str) -> None:
 
 
 @pytest.mark.parametrize(("head", "direction"), [(MANIFEST, b"out"), (DESCRIBED, b"both")])
+@pytest.mark.slow
 def test_fix_keeps_the_old_direction_if_it_may_be_in_use(head: str, direction: bytes) -> None:
     bridge("alarms/# out", "telemetry/# in", head=head)
     assert located()[:2] == ("edge.conf", 5)
@@ -67,18 +69,21 @@ def test_advice_keeps_a_direction_that_is_required() -> None:
     assert located() == ("edge.conf", 4, "change `in` to `both`")
 
 
+@pytest.mark.slow
 def test_a_filter_that_another_requirement_needs_is_not_replaced() -> None:
     bridge("sensor/# out", requirements=UP.replace("telemetry", "sensors") + UP[8:].replace("telemetry", "sensor"))
     assert "change `sensor` to" not in located()[2]
     assert b"topic sensor/# out" in fixed().contents["edge.conf"]
 
 
+@pytest.mark.slow
 def test_fix_keeps_a_name_of_a_series() -> None:
     bridge("line1/# out", requirements=UP.replace("telemetry", "line2"), head=DESCRIBED)
     assert located()[2] == "change `line1` to `line2`, unless `line1` is in use too"
     assert b"topic line1/# out" in fixed().contents.get("edge.conf", Path("edge.conf").read_bytes())
 
 
+@pytest.mark.slow
 def test_equally_small_edits_are_listed_and_not_applied() -> None:
     bridge("telemtry/# out", "telemetyr/# out")
     (finding,) = undelivered()
@@ -96,6 +101,7 @@ def test_a_misspelt_requirement_is_located_and_never_edited() -> None:
 
 
 @pytest.mark.parametrize("options", [Options(engine="graph"), Options(engine="graph", select=("MOM803",))])
+@pytest.mark.slow
 def test_an_edit_that_causes_a_loop_is_not_recommended_or_applied(options: Options) -> None:
     bridge("telemtry/# out", hub="connection down\naddress edge:1883\ntopic telemetry/+ out\n")
     Path("topology.yaml").write_text(MANIFEST + UP)
@@ -103,12 +109,14 @@ def test_an_edit_that_causes_a_loop_is_not_recommended_or_applied(options: Optio
     assert b"telemetry/# out" not in fixed().contents.get("edge.conf", b"")
 
 
+@pytest.mark.slow
 def test_an_edit_that_causes_a_forbidden_delivery_names_it() -> None:
     bridge("telemtry/# out", requirements=UP + '  "telemetry/secret": {publishers: [edge], never: [hub]}\n')
     assert "would cause MOM819" in located()[2]
     assert b"telemetry/# out" not in fixed().contents.get("edge.conf", b"")
 
 
+@pytest.mark.slow
 def test_baselines_and_suppressions_match_at_the_former_location() -> None:
     bridge("alarms/# out", "status/# out", "telemetry/# in")
     (former,) = undelivered(Options(engine="graph", finds_corrections=False))
@@ -129,6 +137,7 @@ def test_a_misspelt_filter_is_located_without_trial_edits() -> None:
     assert finding.stable_location[1].start.line < 5
 
 
+@pytest.mark.slow
 def test_why_gives_the_same_line(capsys: pytest.CaptureFixture[str]) -> None:
     from momlint.cli import main
 
@@ -188,6 +197,7 @@ def test_planted_faults_are_located(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6000, 6000 + len(PRODUCTS) * (10 if ALL else 1)))
+@pytest.mark.exhaustive(3)
 def test_a_fix_of_a_planted_fault_leaves_no_finding(seed: int, tmp_path: Path) -> None:
     plant(seed, tmp_path)
     before = faults_in(tmp_path)
@@ -196,6 +206,7 @@ def test_a_fix_of_a_planted_fault_leaves_no_finding(seed: int, tmp_path: Path) -
     assert faults_in(tmp_path) in ([], before)
 
 
+@pytest.mark.slow
 def test_an_edit_that_disconnects_the_route_in_a_scenario_is_no_correction() -> None:
     """A scenario exempts a route without any path, so reversing the only link would hide the finding."""
     bridge("status/# out 1", requirements=UP + "failures:\n  colours: {spare-down: [spare]}\n")

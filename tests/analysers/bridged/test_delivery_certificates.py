@@ -53,6 +53,7 @@ def test_an_ignored_finding_is_not_certified():
     assert claim() == "2 required routes deliver in normal operation; not covered: 4 required routes"
 
 
+@pytest.mark.slow
 def test_a_queue_is_certified_through_its_bindings():
     topics = 'topics: {"orders.order.#": {publishers: [eu, us], subscribers: [{broker: us, queue: billing}]}}\n'
     manifest = "momlint: 1\nbrokers: {eu: {config: eu.json}, us: {config: us.json}}\n"
@@ -75,7 +76,6 @@ def test_a_queue_is_certified_through_its_bindings():
         ("{protocol: relay}", "{protocol: relay, guard: {hops: 1}}"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_the_paths_do_not_verify_for_a_topology_that_loses_a_topic(old, new):
     write({"t.yaml": FACTORY + TOPICS})
     assert certify("t.yaml") == 0

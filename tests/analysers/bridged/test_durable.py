@@ -125,7 +125,6 @@ def test_a_planted_disagreement_is_reported(
 
 
 @pytest.mark.parametrize("seed", range(examples(200)))
-@pytest.mark.sampled(3)
 def test_the_engines_agree_on_qos_shared_connections_and_loop_prevention(seed: int) -> None:
     draw = random.Random(seed)
     last = draw.randint(1, 4)

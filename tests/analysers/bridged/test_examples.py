@@ -191,6 +191,7 @@ def findings(text: str) -> list[tuple[str, int, int]]:
     return sorted((finding.code, finding.span.start.line, finding.span.start.column) for finding in report.findings)
 
 
+@pytest.mark.slow
 def test_routed_fields_are_rejected_in_a_bridged_topology() -> None:
     text = """momlint: 1
 brokers: {a: , b: }

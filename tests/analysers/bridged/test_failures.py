@@ -90,7 +90,7 @@ def test_a_duplicate_in_a_colour() -> None:
         'subscriptions: [{at: hq, filter: "refund/#"}]',
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_connected_route_must_deliver_and_a_disconnected_one_is_exempt(declared: str) -> None:
     colours = "{normal: [], cut: [up], both: [east, west], gone: [shop, east], down: [east], again: [east]}"
     found = coloured(f"{SHOPS}{declared}\nfailures: {{colours: {colours}}}")
@@ -170,6 +170,7 @@ def test_an_external_standby_hides_the_addresses_after_it() -> None:
     assert [finding["severity"] for finding in report["findings"] if finding["code"] == "MOM801"] == ["warning"]
 
 
+@pytest.mark.slow
 def test_a_broker_fails_with_its_accounts() -> None:
     accounts = "accounts { A { users: [{user: a, password: x}] } }\n"
     leaf = 'leafnodes { remotes: [{url: "nats://a:x@hub:7422", account: A}] }\n'
@@ -179,6 +180,7 @@ def test_a_broker_fails_with_its_accounts() -> None:
     assert [run(*asked, option)[0] for option in ("--scenario=normal", "--scenario=down", "--fail=hub")] == [0, 1, 1]
 
 
+@pytest.mark.slow
 def test_commands_select_a_colour() -> None:
     write({"t.yaml": SHOPS + SALES + "failures: {colours: {down: [east], shut: [hq]}, takeover: {hq: east}}"})
     for command in ("trace", "why"):
@@ -202,6 +204,7 @@ def test_commands_select_a_colour() -> None:
     ],
 )
 @pytest.mark.parametrize("edit", [('filter: "sale/#"', 'filter: "sales/#"'), (", alternatives: {east: [west]}", "")])
+@pytest.mark.slow
 def test_diff_reports_what_breaks_only_after_a_failure(failures: str, failure: object, edit: tuple[str, str]) -> None:
     old = f"{SHOPS}{SALES}failures: {{{failures}}}\n"
     write({"old/t.yaml": old, "new/t.yaml": old.replace(*edit)})
@@ -217,6 +220,7 @@ def test_diff_reports_what_breaks_only_after_a_failure(failures: str, failure: o
     assert breaking == [("lost", ["hq"], failure)]
 
 
+@pytest.mark.slow
 def test_diff_selects_a_colour() -> None:
     old = SHOPS + SALES + "failures: {colours: {normal: [], down: [east]}}\n"
     write({"old/t.yaml": old, "new/t.yaml": old.replace('filter: "sale/#"', 'filter: "sales/#"')})

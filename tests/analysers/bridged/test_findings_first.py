@@ -64,6 +64,7 @@ def test_the_search_for_a_cause_does_not_use_the_time_of_the_check(monkeypatch):
     assert undelivered().file == "mid.conf"
 
 
+@pytest.mark.slow
 def test_a_search_without_steps_only_shortens_the_help(monkeypatch):
     write(BLOCKED)
     for name, steps in (("_BASE_STEPS", 0), ("_STEPS_PER_ARC", 0), ("_MIN_STEPS", -100)):
@@ -84,6 +85,7 @@ def test_a_trial_that_cannot_be_read_in_time_keeps_the_finding(monkeypatch):
     assert undelivered().file == "mid.conf"
 
 
+@pytest.mark.slow
 def test_costly_trials_end_early(monkeypatch):
     opened = []
     open_edited = corrections.open_edited
@@ -118,6 +120,7 @@ def test_a_check_that_runs_out_of_time_keeps_its_findings(monkeypatch):
     assert {finding.code for finding in check().findings} == {"MOM805", "MOM901"}
 
 
+@pytest.mark.slow
 def test_a_violated_requirement_is_reported_if_a_later_one_runs_out_of_time(monkeypatch):
     run_check = delivery._Check.run
 
@@ -160,6 +163,7 @@ def test_the_fewest_trials_find_a_mistake_in_a_fleet(change, advice, monkeypatch
     assert undelivered().help.startswith(advice)
 
 
+@pytest.mark.slow
 def test_a_blocking_filter_is_named_without_trials(monkeypatch):
     monkeypatch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
     write(FLEET | TYPO)

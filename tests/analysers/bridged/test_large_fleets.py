@@ -16,7 +16,6 @@ from momlint.base.errors import ReplayError
 from momlint.findings import Finding
 from momlint.lint import Options, lint_bytes
 from tests.analysers.bridged.engines import topology_of
-from tests.support.budget import one_in
 
 HUBS = 3
 #: The features of a fleet, and its findings.
@@ -71,7 +70,7 @@ def findings(text: str) -> list[Finding]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("features", one_in(3, FLEETS))
+@pytest.mark.parametrize("features", FLEETS)
 def test_reduction_keeps_the_findings(features: str, monkeypatch: pytest.MonkeyPatch) -> None:
     expected = findings(fleet(features, 6))
     assert {finding.code for finding in expected} == FLEETS[features]

@@ -82,7 +82,6 @@ def in_rabbit(failures: str, more: str = "") -> Report:
         ("rack, r3", True),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_merged_cluster_stops_with_its_name_or_with_all_members(names: str, is_stopped: bool) -> None:
     deploy_rabbit()
     report = in_rabbit(f"colours: {{down: [{names}]}}", "groups: {rack: [member:r1, r2]}")
@@ -134,7 +133,7 @@ def test_restarts_that_nothing_checks_are_an_error(protocol: str, reason: str) -
 
 @pytest.mark.parametrize(("takeover", "exempt"), [("", 3), (", takeover: {n1: n2, n2: n3, n3: n1}", 0)])
 @pytest.mark.parametrize("named_at", ["n1", "n2"])
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_replicated_stream_outlives_any_server(takeover: str, exempt: int, named_at: str) -> None:
     deploy_nats()
     report = require(ORDERS % ("n1, n2, n3", named_at, ""), "tolerate: {brokers: 1}" + takeover)
@@ -152,6 +151,7 @@ def test_a_stream_stops_with_its_cluster() -> None:
     assert faults(require(ORDERS % ("edge", "n1", ""), "colours: {down: [main]}")) == ["MOM503"]
 
 
+@pytest.mark.slow
 def test_a_stream_moves_within_its_account() -> None:
     deploy_nats(settings=ACCOUNTS, script=STREAM + " --user a --password a")
     assert faults(require(ORDERS % ("n3/A", "n1/A", ""), "tolerate: {brokers: 1}")) == []
@@ -161,6 +161,7 @@ def test_a_stream_moves_within_its_account() -> None:
 
 
 @pytest.mark.parametrize(("urls", "cuts"), [("nats://n1:7422", [("n1",)]), ("nats://n1:7422, nats://n2:7422", [])])
+@pytest.mark.slow
 def test_a_mirror_needs_a_working_link_between_the_servers(urls: str, cuts: list[tuple[str]]) -> None:
     mirror = {"name": "COPY", "mirror": {"name": "ORDERS", "external": {"api": "$JS.hub.API"}}}
     deploy_nats(script=f"{STREAM}\nnats -s nats://edge:4222 stream add --config /copy.json", leaf_urls=urls)
@@ -173,6 +174,7 @@ def test_a_mirror_needs_a_working_link_between_the_servers(urls: str, cuts: list
 
 
 @pytest.mark.parametrize("engine", ["smt", pytest.param("nusmv", marks=pytest.mark.slow)])
+@pytest.mark.slow
 def test_a_specification_finds_a_moved_stream_at_its_new_server(engine: str, monkeypatch: pytest.MonkeyPatch) -> None:
     if engine == "nusmv":
         monkeypatch.setenv("MOMLINT_NUSMV", str(nusmv()))

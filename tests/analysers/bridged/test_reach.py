@@ -146,6 +146,7 @@ subscriptions: [{at: c, filter: x}]
     assert "treats `c` as a broker that the message has already visited" in finding.message
 
 
+@pytest.mark.slow
 def test_bridges_that_only_push(tmp_path: Path) -> None:
     """The config files define the bridges, and the manifest declares the required deliveries."""
     for path in (CASES / "11-mosq-hub-does-not-relay-between-out-only-edges").iterdir():

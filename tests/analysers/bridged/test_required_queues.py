@@ -41,6 +41,7 @@ def test_a_single_rabbitmq_routes_through_its_bindings(key, queue, expected):
 
 
 @pytest.mark.parametrize(("pattern", "expected"), [("^orders$", []), ("^amq.topic$", ["MOM803"])])
+@pytest.mark.slow
 def test_a_queue_behind_federation(pattern, expected):
     topics = '"orders.order.#": {publishers: [eu], subscribers: [{broker: "u*", queue: billing}]}'
     report = checked({"eu.json": rabbit(), "us.json": federated(pattern)}, topics)
@@ -164,6 +165,7 @@ def test_a_client_cannot_publish_to_an_internal_exchange(key, publisher, expecte
     assert verdict(report).startswith("Proved") == (not expected)
 
 
+@pytest.mark.slow
 def test_init_requires_no_topic_of_an_internal_exchange():
     shovel = {"src-uri": "amqp://", "src-queue": "billing", "dest-uri": "amqp://us", "dest-exchange": "orders"}
     parameters = [{"vhost": "/", "component": "shovel", "name": "s", "value": shovel}]

@@ -52,7 +52,6 @@ def found(report):
         ('"a/#": {publishers: [line1], max_hops: 1}', [("MOM102", 8)]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_findings(topics, expected):
     assert found(check(topics)) == expected
 

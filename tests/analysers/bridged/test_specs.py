@@ -124,12 +124,14 @@ def test_a_violation_that_unread_input_could_undo_is_withdrawn(tmp_path: Path, f
     assert verdict_text(report).startswith("Failed" if is_certain else "Incomplete")
 
 
+@pytest.mark.slow
 def test_encodings_contain_no_secret(tmp_path: Path) -> None:
     edge = f"{BRIDGE}remote_username edge\nremote_password s3cr3t\n"
     export = export_of(manifest(tmp_path, 'topic = "mqtt://edge:s3cr3t@hub" -> AG loc = src', edge))
     assert "s3cr3t" not in render_smv(export) + render_smt2(export)
 
 
+@pytest.mark.slow
 def test_encodings_keep_names_as_text(tmp_path: Path) -> None:
     path = tmp_path / "topology.yaml"
     path.write_text(r"""momlint: 1
@@ -152,6 +154,7 @@ def test_a_colour_with_an_unknown_name_is_still_rendered(tmp_path: Path) -> None
     assert "colour = hub-down" in render_smv(export_of(path))
 
 
+@pytest.mark.slow
 def test_encodings_accept_a_single_broker(tmp_path: Path) -> None:
     path = tmp_path / "topology.yaml"
     path.write_text(with_spec("momlint: 1\nbrokers: {a: }\nrouting: {protocol: relay}\n", "AG loc = a"))
@@ -167,6 +170,7 @@ def test_encodings_show_that_a_growing_topic_loops(tmp_path: Path) -> None:
     assert not run(nusmv(), render_smv(export))[0].holds
 
 
+@pytest.mark.slow
 def test_the_nusmv_engine_confirms_or_contradicts_the_result(monkeypatch: pytest.MonkeyPatch) -> None:
     text, options = with_spec(PLANT, "src = plant -> AF loc = archive"), Options(engine="nusmv", nusmv=nusmv())
     report = checked(text, options)
@@ -184,6 +188,7 @@ def test_the_nusmv_engine_confirms_or_contradicts_the_result(monkeypatch: pytest
         ("ltl", "src = plant -> F loc = archive", False),
     ],
 )
+@pytest.mark.slow
 def test_the_solver_confirms_or_contradicts_the_result(
     logic: str, formula: str, holds: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -95,6 +95,7 @@ def resealed(path: Path, change: Callable[[dict[str, Any]], None]) -> None:
     path.write_text(body + json.dumps({"sha256": hashlib.sha256(body.encode()).hexdigest()}) + "\n")
 
 
+@pytest.mark.slow
 def test_certificate_is_written_and_accepted(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     files = ["one-worker.yaml", "triangle.yaml", "live-list.yaml"]
     assert main(["check", "-q", "--certificate", "x.cert", *files]) == 0
@@ -105,6 +106,7 @@ def test_certificate_is_written_and_accepted(folder: Path, capsys: pytest.Captur
     assert "    there is never a client that has received news and has never subscribed to feed" in wording
 
 
+@pytest.mark.slow
 def test_routes_and_clients_get_separate_records(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     both = (folder / "triangle.yaml").read_text() + (folder / "one-worker.yaml").read_text().partition("worker\n")[2]
     (folder / "both.yaml").write_text(both)

@@ -54,7 +54,6 @@ pubsub:
 
 @pytest.mark.parametrize("notify", ["atomic", "each"])
 @pytest.mark.parametrize("number", [3, 4, 5])
-@pytest.mark.sampled(3)
 def test_violation_needs_more_clients_than_the_initial_search(number: int, notify: str) -> None:
     """All clients subscribe, one publishes, and the worker delivers. With `each`, the publisher can be skipped."""
     text = crowd(number, notify=notify)

@@ -31,6 +31,7 @@ def found(run: Run, *options: str, code: int | None = None) -> list[tuple[int, s
     return [(finding["span"]["start"]["line"], finding["code"]) for finding in json.loads(ran.out)["findings"]]
 
 
+@pytest.mark.slow
 def test_selecting_and_ignoring(run: Run) -> None:
     assert [finding for finding in found(run, code=1) if finding[1].startswith("ACME")] == FOUND
     assert found(run, "--select", "ACME") == FOUND
@@ -57,6 +58,7 @@ def test_engines_and_jobs_agree(run: Run) -> None:
         assert compared(run("check", "topology.yaml", "--format", "json", *options).out) == compared(alone), options
 
 
+@pytest.mark.slow
 def test_settings(run: Run, here: Path) -> None:
     rules = 'rules = ["momlint-rules/"]\n'
     for text, expected in (
@@ -76,6 +78,7 @@ def test_settings(run: Run, here: Path) -> None:
     assert 'rules ["momlint-rules/"]' in " ".join(run("config", "show").out.split())
 
 
+@pytest.mark.slow
 def test_comments_silence_by_code_and_by_name(run: Run, here: Path) -> None:
     text = (here / "topology.yaml").read_text()
     for comment, expected in (
@@ -95,6 +98,7 @@ def test_comments_silence_by_code_and_by_name(run: Run, here: Path) -> None:
     assert found(run, "--select", "MOM109") == [(23, "MOM109")]
 
 
+@pytest.mark.slow
 def test_baseline_covers_custom_rules(run: Run, here: Path) -> None:
     assert run("baseline", "write", "topology.yaml").code == 0
     text = (here / "topology.yaml").read_text()

@@ -128,11 +128,11 @@ def found(topology: str, engine: str = "graph") -> list[str]:
         ),
     ],
 )
-@pytest.mark.sampled(3)
 def test_reported_codes_and_lines(wanted: list[str], topology: str) -> None:
     assert found(topology) == wanted
 
 
+@pytest.mark.slow
 def test_each_setting_has_its_line() -> None:
     topology = text(PAIR, "…", (ONE, WANTS), BROKER).replace(
         "delivery: {…}",

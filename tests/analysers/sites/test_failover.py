@@ -79,6 +79,7 @@ def test_counters_are_lost() -> None:
     assert codes("none", "replicate: [subscriptions, seen]") == []
 
 
+@pytest.mark.slow
 def test_lost_counters_cause_reused_numbers_and_reordering() -> None:
     """Both faults are reported, and neither hides the other."""
     text = TOPOLOGY.replace("news: {site: s2", "news: {site: s1").replace("near: {site: s2", "near: {site: s1")
@@ -91,6 +92,7 @@ def test_lost_counters_cause_reused_numbers_and_reordering() -> None:
     assert (lost.data["bound_events"], lost.data["bound_publishers"], lost.data["bound_crashes"]) == (3, 2, 1)
 
 
+@pytest.mark.slow
 def test_combined_cause_is_reported_alongside_a_single_cause() -> None:
     """With one event, lost counters cause a duplicate only if `seen` is lost too."""
     smallest = (("events", 1), ("publishers", 1))
@@ -117,6 +119,7 @@ def test_duplicates_occur_without_seen_or_sequence_numbers(order: str) -> None:
     assert codes(order, "replicate: [subscriptions, counters]") == (["MOM828"] if order == "none" else [])
 
 
+@pytest.mark.slow
 def test_several_missing_safeguards() -> None:
     """Each harmful safeguard is reported separately."""
     assert sorted(codes("none", "replicate: [], retransmit: false")) == ["MOM826", "MOM827", "MOM828"]
@@ -138,6 +141,7 @@ def test_too_few_replicas_are_reported_once() -> None:
     assert [finding.code for finding in report_of(text).findings] == ["MOM825"]
 
 
+@pytest.mark.slow
 def test_bound_is_reported_and_configurable() -> None:
     more = "replicate: [subscriptions, seen]"
     # A single event cannot leave a gap in the sequence.

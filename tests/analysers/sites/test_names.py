@@ -92,7 +92,6 @@ def test_valid_input() -> None:
         ("{tolerate: {brokers: 1}}", "{tolerate: {brokers: x}}", "11:32", "", SOUND[3:]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_invalid_value(old: str, new: str, place: str, message: str, left: list[str]) -> None:
     """An invalid value gives one finding, and the checks that do not depend on it still run."""
     assert TOPOLOGY.count(old) == 1

@@ -37,6 +37,7 @@ def test_successors_may_fail_as_well(brokers: int, failures: int) -> None:
     assert wrong_at_random(back_again(brokers), failures, 1_000 if ALL else 60) == []
 
 
+@pytest.mark.slow
 def test_recovered_broker_as_first_standby_causes_split_brain(monkeypatch: pytest.MonkeyPatch) -> None:
     """Senders with different views would warn different standbys, and both would take over."""
 
@@ -57,6 +58,7 @@ def test_state_reduction_hides_no_violation() -> None:
     assert before is None
 
 
+@pytest.mark.slow
 def test_unprobed_earlier_suspect_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """The check fails if a new active broker probes only its direct predecessor."""
     take_over = site_states._take_over
@@ -81,6 +83,7 @@ def test_missing_announcement_is_detected(monkeypatch: pytest.MonkeyPatch) -> No
     assert wrong is not None
 
 
+@pytest.mark.slow
 def test_undiscarded_work_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """The check fails if a replaced broker keeps its pending work."""
     believe = site_states._believe

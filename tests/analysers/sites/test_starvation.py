@@ -47,6 +47,7 @@ def test_reports_exactly_the_starving_subscribers(world: World, data: st.DataObj
         assert {name for name, _ in end} <= set(found)
 
 
+@pytest.mark.slow
 def test_filtered_event_blocks_fifo_subscriber() -> None:
     """A1 A2 B3 A4: the subscriber of A gets two events, and waits for the third."""
     publisher = Member("p0", 0, ("A", "B"), ())

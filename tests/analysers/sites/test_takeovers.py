@@ -35,8 +35,8 @@ def compare(seed: int) -> set[str]:
     return set(searched)
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("part", range(PARTS if ALL else PARTS // 5))
+@pytest.mark.slow
 def test_the_engines_agree(part: int) -> None:
     found: set[str] = set()
     for seed in range(part, DESIGNS, PARTS):

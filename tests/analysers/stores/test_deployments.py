@@ -38,6 +38,7 @@ def test_a_stream_needs_three_replicas_to_survive_one_server(replicas: int, verd
     assert report.verdict.status == verdict
 
 
+@pytest.mark.slow
 def test_a_certificate_lists_the_members_and_the_copies_that_are_left() -> None:
     write_cluster(3)
     assert certify(".") == 0

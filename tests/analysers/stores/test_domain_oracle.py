@@ -27,6 +27,7 @@ def confirmed(cluster, store, outage):
 
 
 @pytest.mark.parametrize("first", range(0, 1000 if ALL else 60, 20))
+@pytest.mark.exhaustive(3)
 def test_counting_and_z3_agree_with_every_placement(first):
     for seed in range(first, first + 20):
         cluster, store, outage = random_case(seed)

@@ -31,6 +31,7 @@ def stores_of(network: Network) -> list[str]:
     return [draft.data["store"] for draft in findings(network)]
 
 
+@pytest.mark.slow
 def test_the_finding_names_the_members_and_points_to_the_setting() -> None:
     queue = store("q", 3)
     (draft,), outcome = alone(cluster("a", 5, queue), TWO).check()
@@ -208,6 +209,7 @@ def test_a_disagreement_with_the_solver_is_a_bug(monkeypatch) -> None:
 
 
 @pytest.mark.parametrize("links", [1, 2])
+@pytest.mark.slow
 def test_workers_give_the_same_result(links: int) -> None:
     class Workers:
         jobs = 0

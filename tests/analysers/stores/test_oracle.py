@@ -25,6 +25,8 @@ FAST_SEEDS = 10
 @pytest.mark.parametrize(
     "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS]
 )
+@pytest.mark.exhaustive(3)
+@pytest.mark.slow
 def test_a_random_network_agrees_with_the_oracle(seed: int) -> None:
     network = random_network(seed)
     expected = oracle.faults(network)
@@ -47,6 +49,7 @@ def _expanded(network: Network, names):
 
 
 @pytest.mark.parametrize("first", [pytest.param(n, marks=[pytest.mark.slow] * bool(n)) for n in SEEDS[::FAST_SEEDS]])
+@pytest.mark.slow
 def test_the_checker_of_certificates_counts_as_the_oracle_does(first: int) -> None:
     for network in map(random_network, range(first, first + FAST_SEEDS)):
         proved = proved_stores(relay_of(network.load().topology), [TOPIC]).get("stores", [])
@@ -61,13 +64,13 @@ def test_the_checker_of_certificates_counts_as_the_oracle_does(first: int) -> No
             assert {name for of, _, _, name, *_ in proved if of == own.name} == writable
 
 
+@pytest.mark.slow
 def test_the_random_networks_have_each_kind_of_result() -> None:
     results = Counter(min(oracle.faults(random_network(seed)), default="") for seed in range(60))
     assert min(results[kind] for kind in ("", "end", "way")) >= 8
 
 
 @pytest.mark.parametrize("seed", range(300 if ALL else 30))
-@pytest.mark.sampled(3)
 def test_following_the_advice_keeps_the_store_writable(seed: int) -> None:
     rng = random.Random(seed)
     size, copies, needs = rng.randint(2, 6), rng.randint(1, 4), rng.choice([None, 1, 2, 3])

@@ -109,6 +109,7 @@ def test_two_backlogs_of_one_broker_are_lost_together():
 
 
 @pytest.mark.parametrize(("replicas", "lost"), [(1, ["main"]), (3, [])])
+@pytest.mark.slow
 def test_another_copy_saves_a_stream_in_memory(replicas, lost):
     entry = '"orders.>": {publishers: [n1], subscribers: [{broker: n1, queue: ORDERS}], durable: true}'
     write(jetstream_cluster(replicas, "memory") | requiring(entry, "{restarts: 1}"))

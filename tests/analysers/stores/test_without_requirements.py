@@ -19,6 +19,7 @@ def test_a_stream_needs_three_replicas_to_survive_a_server(replicas, expected):
     assert codes(check()) == expected
 
 
+@pytest.mark.slow
 def test_the_note_yields_to_the_error_unless_that_is_ignored():
     write(jetstream_cluster(2) | requiring(ORDERS, "{brokers: 1}"))
     assert codes(check()) == ["MOM504 error"]

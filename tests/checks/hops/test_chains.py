@@ -33,6 +33,7 @@ def first_broken(conditions):
     return next(entry for entry in conditions if entry[1] == "broken")
 
 
+@pytest.mark.slow
 def test_stock_containers_on_one_network_need_no_assumption():
     write(mosquittos(hub=OPEN, edge=OPEN + bridge("hub:1883")) | topology(TO_HUB))
     assert standings("edge", "hub") == ALL_MET
@@ -96,6 +97,7 @@ def test_why_lists_six_conditions_for_each_hop_with_their_lines():
     ],
     ids=["start", "connect", "login", "filter"],
 )
+@pytest.mark.slow
 def test_why_leads_to_the_broken_condition_of_a_later_hop(hub, middle, expected):
     write(mosquittos(hub=hub, middle=OPEN + middle, edge=OPEN + bridge("middle:1883")))
     code, hops = why()
@@ -130,6 +132,7 @@ def test_a_broker_that_does_not_start_fails_only_the_requirements_that_need_it()
     assert states == {"t/#": State.HOLDS, "s/#": State.FAILS, "own": State.FAILS}
 
 
+@pytest.mark.slow
 def test_a_standby_does_not_replace_a_subscriber_that_does_not_start():
     files = mosquittos(main=MISSING_FILE, hub=OPEN, edge=OPEN + bridge("main:1883 hub:1883"))
     write(files | topology('"t/#": {publishers: [edge], subscribers: [main]}'))

@@ -48,6 +48,7 @@ def fleet():
     return {"hub.conf": mosquitto(), **edge("oslo"), **edge("rome"), **edge("bern")}
 
 
+@pytest.mark.slow
 def test_one_entry_covers_the_commands_of_each_site_and_of_a_new_one():
     assert [*yaml.safe_load(drafted(fleet()))["topics"]] == ["to/{site}/cmd/#"]
     write(edge("riga"))
@@ -57,6 +58,7 @@ def test_one_entry_covers_the_commands_of_each_site_and_of_a_new_one():
     assert "to/riga/cmd/#" in failing
 
 
+@pytest.mark.slow
 def test_a_site_that_loses_its_name_fails_the_check():
     drafted(fleet())
     Path("edge-oslo.conf").rename("egde-oslo.conf")
@@ -67,6 +69,7 @@ def test_a_site_that_loses_its_name_fails_the_check():
     )
 
 
+@pytest.mark.slow
 def test_a_site_that_differs_keeps_its_own_entry():
     topics = yaml.safe_load(drafted(fleet() | edge("riga", prefix="old")))["topics"]
     assert (topics["to/{site}/cmd/#"]["except"], topics["to/old/cmd/#"]["subscribers"]) == (

@@ -33,6 +33,7 @@ def topics(run: Run) -> dict[str, object]:
     return dict(yaml.safe_load(text)["topics"])
 
 
+@pytest.mark.slow
 def test_series_of_brokers_and_topics_become_patterns(run: Run) -> None:
     lines = {f"line{n}.conf": mosquitto("hub:1883", topic=f'telemetry/# out 1 "" factory/line{n}/') for n in (1, 2)}
     write({**lines, "hub.conf": mosquitto()})
@@ -44,6 +45,7 @@ def test_series_of_brokers_and_topics_become_patterns(run: Run) -> None:
     assert "MOM803 error" in codes(check())
 
 
+@pytest.mark.slow
 def test_a_filter_behind_a_rewrite_is_traced_back_to_the_publisher(run: Run) -> None:
     edge = mosquitto("hub:1883", topic='t/# out 1 "" edge/')
     write({"edge.conf": edge, "hub.conf": mosquitto("top:1883", topic="+/t/hot/# out"), "top.conf": mosquitto()})
@@ -73,6 +75,7 @@ def test_a_flow_with_a_template_placeholder_becomes_a_comment(run: Run, others: 
     assert (codes(report), report.proof.required_routes) == ([], len(others))
 
 
+@pytest.mark.slow
 def test_each_deployment_gets_a_document(run: Run) -> None:
     for folder in ("deploy/dev", "deploy/prod"):
         write({"edge.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()}, folder)
@@ -86,6 +89,7 @@ def test_each_deployment_gets_a_document(run: Run) -> None:
     assert run("init", "--requirements", "deploy", "--estate", "test").code == 2
 
 
+@pytest.mark.slow
 def test_a_file_that_leaves_a_selected_deployment_fails_the_check(run: Run) -> None:
     write({"hub.conf": mosquitto(), **{f"line{n}.conf": mosquitto("hub:1883") for n in (1, 2, 3)}}, "prod")
     write({"hub.conf": mosquitto()}, "dev")
@@ -114,6 +118,7 @@ def test_brokers_without_flows_are_a_usage_error(run: Run) -> None:
         pytest.param({"a.conf": mosquitto("top:1883"), "top.conf": mosquitto()}, ["a", "a.c0"], marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.slow
 def test_a_lost_standby_address_fails_the_check(run: Run, others: dict[str, str], colour: list[str]) -> None:
     sites = {f"site{n}.conf": mosquitto("a:1883 b:1883") for n in (1, 2)}
     write({"a.conf": mosquitto(), "b.conf": mosquitto(), **sites, **others})

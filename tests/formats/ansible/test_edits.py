@@ -45,7 +45,6 @@ def deploy(tasks, later=()):
         (line(regexp="^#?log_type", line="log_type all") | UNKNOWN, []),
     ],
 )
-@pytest.mark.sampled(3)
 def test_an_edit_outside_a_link_takes_effect(edit, expected, is_separate):
     deploy(*(([copy(MAIN, MOUNTED)], [edit]) if is_separate else ([copy(MAIN, MOUNTED), edit],)))
     assert codes(check(".")) == expected
@@ -118,7 +117,6 @@ def test_edits_agree_with_ansible():
         ("/opt/x/file.ini", {"/opt/x/file.ini": TO_B}, ["MOM816 note"]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_systemd_unit_selects_the_config(unit, is_template, started, written, expected):
     path, text = f"/etc/systemd/system/{unit}", "[Service]\nExecStart=\nExecStart=/usr/sbin/mosquitto -c {{ conf }}\n"
     install = {"template": {"src": "unit.j2", "dest": path}} if is_template else copy(path, text)

@@ -64,6 +64,8 @@ PROVED = {
 
 
 @pytest.mark.parametrize("seed", seeds(len(PLACES)))
+@pytest.mark.exhaustive(3)
+@pytest.mark.slow
 def test_an_unlisted_name_decides_only_on_the_path_to_a_link(seed):
     place, name = PLACES[seed % len(PLACES)], unlisted_name(Random(seed))
     assert_decides(PROVED, role_files("relay", place, name))

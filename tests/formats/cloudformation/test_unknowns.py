@@ -114,6 +114,7 @@ def task(syntax, in_task=None, in_broker=None, in_sidecar=None):
 
 
 @pytest.mark.parametrize("seed", seeds(6))
+@pytest.mark.slow
 def test_an_unlisted_key_matters_only_in_the_task_or_container_of_a_broker(seed):
     syntaxes = ("json", "tf", "template")
     syntax, key = syntaxes[seed % len(syntaxes)], {unlisted_name(Random(seed)): "x"}

@@ -61,6 +61,7 @@ def places(root, name):
 
 
 @pytest.mark.parametrize("seed", seeds(10))
+@pytest.mark.slow
 def test_an_unlisted_key_decides_only_at_a_broker(seed):
     random = Random(seed)
     root = {"services": {"edge": broker("edge"), "hub": broker("hub"), "web": {"image": "nginx"}}}
@@ -73,6 +74,7 @@ def test_an_unlisted_key_decides_only_at_a_broker(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.slow
 def test_an_unlisted_instruction_option_or_section(seed):
     name = unlisted_name(Random(seed))
     files = pair(hub={"build": "."}) | {"hub.conf": mosquitto(), "Dockerfile": "FROM eclipse-mosquitto:2\n"}
@@ -109,7 +111,6 @@ def test_an_unlisted_instruction_option_or_section(seed):
         },
     ],
 )
-@pytest.mark.sampled(3)
 def test_other_values_are_checked(files):
     assert verdict_of(switched() | files) == "Failed"
 
@@ -237,7 +238,6 @@ def test_a_build_step_that_writes_no_config(command):
         ("--no-cache", "Proved"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_the_arguments_of_a_build_command(step, arguments, expected):
     files = built(f"ARG FILE=hub.conf\n{step}")
     assert verdict_of(files | {"up.sh": f"docker compose build {arguments}\ndocker compose up\n"}) == expected

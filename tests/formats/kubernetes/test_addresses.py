@@ -24,7 +24,6 @@ REQUIRED = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerm
         ("cloud.example.org", {"hostNetwork": True}, HOST_PORT, "Proved"),
     ],
 )
-@pytest.mark.sampled(4)
 def test_a_node_leads_to_the_pods_that_have_a_port_on_it(address, pod, container, expected):
     depot = dump(config_map("depot", "kiosk"), workload("depot", pod=pod, container=container))
     assert verdict_of({"depot.yaml": depot, "kiosk.yaml": dump(*broker("kiosk", address))}) == expected
@@ -34,7 +33,6 @@ def test_a_node_leads_to_the_pods_that_have_a_port_on_it(address, pod, container
     ("type_", "port", "expected"),
     [("NodePort", 31883, "Incomplete"), ("ClusterIP", 31883, "Proved"), ("NodePort", 1883, "Proved")],
 )
-@pytest.mark.sampled(3)
 def test_kubernetes_may_pick_any_node_port(type_, port, expected):
     depot = dump(config_map("depot", "kiosk"), workload("depot"), service("depot", type=type_))
     assert verdict_of({"depot.yaml": depot, "kiosk.yaml": dump(*broker("kiosk", f"10.0.0.7:{port}"))}) == expected
@@ -61,7 +59,6 @@ KNOWN, ABSENT = {"configMapRef": {"name": "site"}}, {"secretRef": {"name": "abse
         ({"envFrom": [KNOWN, ABSENT], "env": [{"name": "PEER", "value": "cloud.example.org"}]}, "Proved"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_an_absent_source_may_override_earlier_variables(container, expected):
     config = "listener 1883\nallow_anonymous true\nconnection up\naddress $PEER:1883\ntopic # out 1\n"
     script = f"cat > /tmp/m.conf <<E\n{config}E\nexec mosquitto -c /tmp/m.conf\n"
@@ -97,7 +94,6 @@ def mirrors(address, *others):
         ("oslo-kafka-0.oslo-kafka-brokers:9092", "Proved"),
     ],
 )
-@pytest.mark.sampled(5)
 def test_the_brokers_of_a_strimzi_cluster_belong_to_it(address, expected):
     assert verdict_of(mirrors(address)) == expected
 

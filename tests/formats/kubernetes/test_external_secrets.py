@@ -45,6 +45,7 @@ def test_template_output(template, output):
 
 
 @pytest.mark.parametrize("render", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.slow
 def test_an_unknown_password_is_an_assumption(render):
     if render:
         require_renderers()
@@ -66,7 +67,7 @@ def test_an_unknown_password_is_an_assumption(render):
         [external_secret(template={"data": {"uri": URI}}), resource("Secret", "upstream", stringData={"uri": OTHER})],
     ],
 )
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 def test_a_template_links_the_regions(objects):
     write(REGIONS | {FILE: dump(*objects)})
     assert links() == BOTH_WAYS
@@ -95,7 +96,7 @@ def test_a_template_links_the_regions(objects):
         ],
     ],
 )
-@pytest.mark.sampled(9)
+@pytest.mark.slow
 def test_an_unknown_host_stays_unknown(objects):
     write(REQUIRED | {FILE: dump(*objects)})
     report = check()

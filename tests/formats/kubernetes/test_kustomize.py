@@ -37,13 +37,14 @@ def argo(path="base", **source):
         ({"substitute": {"PEER": "a.example.org"}, "substituteFrom": [{"kind": "Secret", "name": "absent"}]}, "Proved"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_flux_substitutes_variables(post_build, expected, has_kustomization):
     files = {name: text for name, text in DEFAULTED.items() if has_kustomization or "kustomization" not in name}
     settings = resource("ConfigMap", "settings", data={"PEER": "edge"})
     assert verdict_of(files | {"cluster/apps.yaml": dump(flux(postBuild=post_build), settings)}) == expected
 
 
+@pytest.mark.slow
 def test_a_patch_of_a_flux_kustomization_may_set_variables():
     patch = "- {op: add, path: /spec/postBuild, value: {substitute: {PEER: edge}}}\n"
     parent = flux("./cluster", patches=[{"target": {"kind": "Kustomization"}, "patch": patch}])
@@ -59,6 +60,7 @@ def test_one_base_in_two_target_namespaces():
     assert codes(check()) == LOOP
 
 
+@pytest.mark.slow
 def test_a_base_that_a_sync_names_is_checked_beside_its_overlay():
     overlay = (
         "resources: [../base]\nconfigMapGenerator: [{name: hub-config, behavior: replace, files: [mosquitto.conf]}]\n"
@@ -116,6 +118,7 @@ def test_a_component_adds_its_resources():
 
 
 @pytest.mark.parametrize(("file", "expected"), [("hub.yaml", "Proved"), ("off/hub.yaml", "Incomplete")])
+@pytest.mark.slow
 def test_an_omitted_manifest_joins_no_deployment(file, expected):
     write({"kustomization.yaml": "resources: [edge.yaml]\n", "edge.yaml": EDGE, file: dump(*broker("hub", "edge"))})
     assert verdict(check()).startswith(expected)
@@ -150,6 +153,8 @@ def _with_key(random, folder):
 
 
 @pytest.mark.parametrize("seed", seeds(16))
+@pytest.mark.exhaustive(3)
+@pytest.mark.slow
 def test_an_unlisted_key_matters_only_on_the_way_to_a_broker(seed):
     own, changed = _with_key(Random(seed), "base")
     assert_decides(ONE_WAY | own, changed)

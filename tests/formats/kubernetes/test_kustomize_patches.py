@@ -45,7 +45,6 @@ def replaced_config(text):
         ({"patchesJson6902": [replaced_config(BACK)]}, "prod/kustomization.yaml"),
     ],
 )
-@pytest.mark.sampled(4)
 def test_a_finding_points_into_the_patch(fields, file):
     write(
         ONE_WAY | overlay(**fields) | {"prod/patch.yaml": dump(config_map("hub", "edge"))}

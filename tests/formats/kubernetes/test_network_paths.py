@@ -43,6 +43,7 @@ def egress(*rules):
     return f"{{podSelector: {{matchLabels: {{app: edge}}}}, policyTypes: [Egress], egress: [{', '.join(rules)}]}}"
 
 
+@pytest.mark.slow
 def test_a_closed_path_fails_the_requirement_and_shows_the_policy():
     pair()
     write({"policy.yaml": policy(DENY)})
@@ -56,6 +57,7 @@ def test_a_closed_path_fails_the_requirement_and_shows_the_policy():
 
 
 @pytest.mark.parametrize("namespaces", [(None, None), ("field", "centre")])
+@pytest.mark.slow
 def test_the_advice_opens_both_directions_and_dns(namespaces):
     here, there = namespaces
     address = f"hub.{there}.svc:1883" if there else "hub:1883"
@@ -208,6 +210,7 @@ def test_each_overlay_has_its_own_policies():
 @pytest.mark.parametrize(
     "patch", ["{path: patch.yaml}", "{target: {kind: NetworkPolicy}, patch: '[{op: remove, path: /spec/ingress}]'}"]
 )
+@pytest.mark.slow
 def test_a_patched_policy_is_unknown(patch):
     base()
     write(overlay("prod", f"patches: [{patch}]\n") | {"prod/policy.yaml": policy(DENY)})
@@ -217,6 +220,7 @@ def test_a_patched_policy_is_unknown(patch):
 
 
 @pytest.mark.parametrize(("peer", "expected"), [("{matchLabels: {app: edge}}", "closed"), ("{}", "open")])
+@pytest.mark.slow
 def test_common_labels_agree_with_kustomize(peer, expected):
     require_renderers()
     spec = f"{{podSelector: {{}}, ingress: [{{from: [{{podSelector: {peer}}}]}}]}}"
@@ -227,6 +231,7 @@ def test_common_labels_agree_with_kustomize(peer, expected):
     assert path("in") == path("out") == expected
 
 
+@pytest.mark.slow
 def test_a_rendered_policy_is_located_in_its_template():
     require_renderers()
     pair(folder="templates")
@@ -236,6 +241,7 @@ def test_a_rendered_policy_is_located_in_its_template():
     assert [place.file for place in finding.related] == ["templates/policy.yaml"]
 
 
+@pytest.mark.slow
 def test_a_new_or_edited_policy_file_invalidates_the_cache(monkeypatch, tmp_path_factory):
     monkeypatch.delenv("MOMLINT_NO_CACHE", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("cache")))
@@ -251,6 +257,7 @@ def missed_hub(*addresses):
     return [config_map("hub", *addresses), workload("hub"), service("hub", app="hbu")]
 
 
+@pytest.mark.slow
 def test_a_selector_that_misses_the_broker_breaks_the_link():
     pair(missed_hub())
     assert fault().reason == "service-selects-nothing"

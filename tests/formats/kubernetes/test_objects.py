@@ -169,7 +169,6 @@ def test_unmounted_config_equals_the_plain_file(key, text):
         ),
     ],
 )
-@pytest.mark.sampled(3)
 def test_services(address, objects, expected):
     hub = workload("hub", container={"ports": [{"name": "mqtt", "containerPort": 1883}]})
     assert codes(with_edge(config_map("hub", "edge"), hub, *objects, address=address)) == expected
@@ -196,6 +195,7 @@ def test_same_name_in_two_namespaces():
     assert links() == [["mqtt.a>mqtt.b", "mqtt.b>mqtt.a"]]
 
 
+@pytest.mark.slow
 def test_stateful_set_pods_select_their_own_config():
     store = resource(
         "ConfigMap", "mq-config", data={f"mq-{n}.conf": mosquitto(f"mq-{(n + 1) % 3}.peers") for n in range(3)}

@@ -168,6 +168,7 @@ def random_spec(rng):
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.slow
 def test_random_policies_agree_with_the_oracle(seed):
     rng, seen = random.Random(seed), set()
     for _ in range(50):
@@ -189,6 +190,7 @@ def test_random_policies_agree_with_the_oracle(seed):
     assert len(seen) == 4
 
 
+@pytest.mark.slow
 def test_the_work_for_a_link_does_not_grow_with_the_policies(monkeypatch):
     count, matched = 300, []
     rule = {"podSelector": {"matchLabels": {"app": "hub"}}}

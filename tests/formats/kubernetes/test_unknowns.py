@@ -54,6 +54,7 @@ def places(objects):
 
 
 @pytest.mark.parametrize("seed", seeds(10))
+@pytest.mark.slow
 def test_an_unlisted_field_decides_only_at_a_broker(seed):
     random = Random(seed)
     hub, other = broker("hub"), [resource("ConfigMap", "web-config", data={}), workload("web"), service("web")]
@@ -67,7 +68,6 @@ def test_an_unlisted_field_decides_only_at_a_broker(seed):
     assert_irrelevant(files, {"web.yaml": dump(*other)})
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("address", "objects"),
     [
@@ -91,6 +91,7 @@ def test_an_unlisted_field_decides_only_at_a_broker(seed):
         ("node.example.org:31883", [service("open", "hub", ports=[{"port": 1883, "nodePort": 31883}])]),
     ],
 )
+@pytest.mark.slow
 def test_a_claimed_address_is_not_external(address, objects):
     assert_decides(pair(address), {"network/dns/claims.yaml": dump(*objects)})
 
@@ -108,6 +109,7 @@ def test_an_address_that_leads_outside_stays_external(address, objects):
     assert verdict_of(pair(address) | {"apps/more.yaml": dump(*objects)}) == "Proved"
 
 
+@pytest.mark.slow
 def test_pods_on_the_host_network_may_reach_each_other():
     def files(**pod):
         edge = config_map("edge", "localhost:1883", port=1884), workload("edge", pod=pod)
@@ -124,17 +126,20 @@ def test_a_config_from_the_downward_api(field, expected):
     assert verdict_of({"all.yaml": dump(*broker("edge", "hub"), hub, service("hub"))}) == expected
 
 
+@pytest.mark.slow
 def test_a_missing_source_of_variables_may_override_a_default():
     script = SCRIPT.format(mosquitto("${PEER:-cloud.example.net}"))
     assert_decides(scripted(script), scripted(script, envFrom=[{"secretRef": {"name": "site"}}]))
 
 
 @pytest.mark.parametrize("variable", ["EDGE_SERVICE_HOST", "EDGE_PORT_1883_TCP_ADDR"])
+@pytest.mark.slow
 def test_many_services_keep_their_variables(variable):
     files = scripted(SCRIPT.format(mosquitto(f"${{{variable}:-cloud.example.net}}")))
     assert verdict_of(files | {"apps.yaml": dump(*(service(f"app{number}") for number in range(60)))}) == "Failed"
 
 
+@pytest.mark.slow
 def test_a_service_may_lead_to_a_replica_with_other_routes():
     script = (
         f"echo 'listener 1883' > /tmp/m.conf\nif [ $HOSTNAME = hub-1 ]; then cat > /tmp/m.conf <<E\n{mosquitto('edge')}"
@@ -150,6 +155,7 @@ def emqx(config, **spec):
 
 
 @pytest.mark.parametrize("address", ["hub-listeners", HOST])
+@pytest.mark.slow
 def test_the_emqx_operator(address):
     bridge = 'bridges.mqtt.a { server = "edge:1883", egress { local.topic = "t/#", remote.topic = "${topic}" } }\n'
     files = {"edge.yaml": dump(*broker("edge", address)), "hub.yaml": dump(emqx("log.console.level = info\n"))}
@@ -178,6 +184,7 @@ def rabbit(name, target, **spec):
         (HOST, {"rabbitmq": {"envConfig": "ADVANCED_CONFIG_FILE=/data/a.config"}}, "Incomplete"),
     ],
 )
+@pytest.mark.slow
 def test_the_rabbitmq_operator(address, spec, expected):
     assert verdict_of({"a.yaml": rabbit("east", address), "b.yaml": rabbit("west", "east", **spec)}) == expected
 
@@ -208,6 +215,7 @@ def kafka(name, configuration):
         ("south", external_name("south", "rome-kafka-bootstrap.default.svc.cluster.local")),
     ],
 )
+@pytest.mark.slow
 def test_the_addresses_of_a_strimzi_cluster_are_one_cluster(address, claim):
     there = mirror("a", oslo="oslo-kafka-bootstrap:9092", rome="rome-kafka-bootstrap:9092")
     files = {"a.yaml": there, "b.yaml": mirror("b", italy=f"{address}:443", oslo="oslo-kafka-bootstrap:9092")}
@@ -219,6 +227,7 @@ def test_clusters_with_one_name_at_two_sites_stay_apart():
     assert verdict_of(files | {"mirror.yaml": mirror("m", a=f"a.{HOST}:443", b=f"b.{HOST}:443")}) == "Proved"
 
 
+@pytest.mark.slow
 def test_a_patched_config_is_unknown():
     files = {"all.yaml": dump(*broker("edge", "hub"), *broker("hub"))}
     name = config_map("hub")["metadata"]["name"]
@@ -235,6 +244,7 @@ def test_a_patched_config_is_unknown():
         ("www.example.org", "192.0.2.10", "Proved"),
     ],
 )
+@pytest.mark.slow
 def test_a_dns_record_in_terraform_claims_its_name(name, target, expected):
     record = f'resource "aws_route53_record" "a" {{\n  name = "{name}"\n  records = ["{target}"]\n}}\n'
     assert verdict_of(pair(HOST) | {"dns/main.tf": record}) == expected
@@ -260,7 +270,7 @@ def test_a_dns_record_in_terraform_claims_its_name(name, target, expected):
         ("set image deployment/hub main=eclipse-mosquitto:2.0", "Proved"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_command_that_changes_a_deployed_object(command, expected):
     files = {"all.yaml": dump(*broker("edge", "hub"), *broker("hub")), ".gitignore": "live\nsame\n"}
     files |= {"live/mosquitto.conf": mosquitto("edge"), "same/mosquitto.conf": mosquitto() + "\n"}
@@ -268,6 +278,7 @@ def test_a_command_that_changes_a_deployed_object(command, expected):
 
 
 @pytest.mark.parametrize(("name", "expected"), [("uplink", "Failed"), ("metrics", "Proved")])
+@pytest.mark.slow
 def test_kubectl_expose_names_a_workload(name, expected):
     script = f"kubectl apply -f apps\nkubectl expose deployment hub --name {name} --port 1883\n"
     assert verdict_of(pair("uplink") | {"up.sh": script}) == expected

@@ -29,6 +29,7 @@ def helps():
 
 
 @pytest.mark.parametrize("extra", [[], pytest.param(["--var=upstream_host=other.example.org"], marks=pytest.mark.slow)])
+@pytest.mark.slow
 def test_each_overlay_gets_its_own_value(extra):
     write(UNKNOWN)
     assert links(*options(HOSTS), *extra) == BOTH_WAYS

@@ -66,6 +66,7 @@ def found(**options):
         ("rabbitmq-setup-script", "scripts/link-sites.sh:14:17"),
     ],
 )
+@pytest.mark.slow
 def test_a_loop_is_shown_at_the_line_that_the_user_edits(case, place, monkeypatch):
     monkeypatch.chdir(REPOSITORIES / case)
     assert found() == {"MOM801"}
@@ -149,6 +150,7 @@ def test_other_commands_are_ignored(script):
     assert verdict(check()).startswith("Proved")
 
 
+@pytest.mark.slow
 def test_a_variable_from_the_command_line_decides_a_condition():
     rabbits()
     write({"link": f'test "$MODE" = both || exit 0\n{BACK}'})

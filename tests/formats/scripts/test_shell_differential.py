@@ -59,6 +59,7 @@ def compare(seed: int) -> int:
 
 
 @pytest.mark.parametrize("batch", [pytest.param(0, marks=pytest.mark.slow), *seeds(20, 2000 // BATCH)[1:]])
+@pytest.mark.exhaustive(3)
 def test_bash_agrees_with_every_certain_call(batch, tmp_path, monkeypatch):
     counts = []
     for seed in range(batch * BATCH, (batch + 1) * BATCH):

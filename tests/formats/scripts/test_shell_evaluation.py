@@ -17,7 +17,6 @@ def _in_empty_folder(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("case", CASES, ids=range(len(CASES)))
-@pytest.mark.sampled(3)
 def test_the_output_equals_that_of_bash(case):
     if not shutil.which("bash") or ("envsubst" in case and not shutil.which("envsubst")):
         pytest.skip("bash or envsubst is not installed")
@@ -45,6 +44,7 @@ def test_the_output_equals_that_of_bash(case):
     ],
     ids=lambda value: value[:20],
 )
+@pytest.mark.slow
 def test_malformed_and_endless_scripts_are_refused(script, reason):
     assert reason in evaluate(script).problem.message
 

@@ -111,6 +111,7 @@ def cases(values):
 
 
 @pytest.mark.parametrize("code", cases(LOOPS))
+@pytest.mark.slow
 def test_a_possible_loop_is_not_proved(code):
     assert verdict_of(script(code)) in ("Incomplete", "Failed")
 
@@ -159,6 +160,7 @@ CALLS = [
 
 
 @pytest.mark.parametrize("seed", seeds(12))
+@pytest.mark.slow
 def test_an_unlisted_construct_decides_only_on_the_path_to_a_link(seed):
     random = Random(seed)
     name, harmless = unlisted_name(random), "link west east none"
@@ -201,7 +203,7 @@ def test_the_values_that_another_file_passes_are_checked(files, expected):
     ],
 )
 @pytest.mark.parametrize("content", ['echo "$(fetch)"', 'echo "$CONFIG"', "printf %b $CONFIG"])
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_start_script_overwrites_a_config_with_unknown_content(image, start, path, content):
     service = f"{{image: {image}, entrypoint: /start.sh, volumes: ['./start.sh:/start.sh']}}"
     proved = script() | {"compose.yaml": f"services: {{broker: {service}}}\n"}

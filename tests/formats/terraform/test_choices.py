@@ -100,6 +100,7 @@ def expression(random, kind, depth):
 
 
 @pytest.mark.parametrize("batch", range(20) if ALL else range(1))
+@pytest.mark.slow
 def test_each_alternative_is_the_value_under_its_guard(batch):
     random = Random(batch)
     programs = [expression(random, random.choice("BSLM"), 3) for _ in range(40 if ALL else 12)]
@@ -140,6 +141,7 @@ def test_a_resource_that_no_branch_creates_has_no_instance():
     assert not module_with({})["all"]
 
 
+@pytest.mark.slow
 def test_many_independent_conditions_give_an_unknown_value():
     parts = "".join(f'${{var.v{number} ? "a" : "b"}}' for number in range(40))
     switch = " || ".join(f"(var.a{number} && var.z{number})" for number in range(30))

@@ -75,16 +75,19 @@ FORMS = ["%s = true", "%s {}", '%s = ["x"]']
 
 
 @pytest.mark.parametrize("seed", seeds(12))
+@pytest.mark.slow
 def test_an_unlisted_name_on_the_path_to_a_link_decides(seed):
     assert_decides(MODULES, inserted(MODULES, "#path", seed, FORMS))
 
 
 @pytest.mark.parametrize("seed", seeds(7))
+@pytest.mark.slow
 def test_an_unlisted_name_elsewhere_is_irrelevant(seed):
     assert_irrelevant(MODULES, inserted(MODULES, "#aside", seed, FORMS))
 
 
 @pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.slow
 def test_an_unlisted_function_matters_only_in_a_link(seed):
     call = f'{Random(seed).choice([unlisted_name(Random(seed)), "strrev", "provider::x::y"])}("b.#")'
     assert_decides({"main.tf": BUS}, {"main.tf": BUS.replace("var.key", call)})
@@ -157,6 +160,7 @@ def test_a_default_is_certain_only_if_nothing_overrides_it(files, expected):
 @pytest.mark.parametrize(
     "source", ["${get_repo_root()}/modules//bus", "git::https://git.example/x.git//modules/bus?ref=1"]
 )
+@pytest.mark.slow
 def test_terragrunt_can_deploy_a_module_that_another_module_calls(source):
     files = {"modules/bus/main.tf": BUS, "test/main.tf": 'module "bus" { source = "../modules/bus" }'}
     assert verdict_of(files | {"live/terragrunt.hcl": unit(f"{{ {LOOP} }}", source=source)}) == "Failed"
@@ -193,6 +197,7 @@ def test_a_module_selects_an_instance_of_a_provider():
     assert verdict_of({"main.tofu": root, "site/main.tf": site + 'variable "peer" {}'}) == "Failed"
 
 
+@pytest.mark.slow
 def test_sites_run_together_although_the_defaults_repeat_one():
     text = shovel("x", "${var.peer}", '"#"').replace("//x.", "//${var.own}.")
     text += 'variable "own" { default = "east" }\nvariable "peer" { default = "west" }'

@@ -233,6 +233,7 @@ def test_commands_in_provisioners_are_reported():
 
 
 @pytest.mark.parametrize("format_", ["text", "json", "sarif"])
+@pytest.mark.slow
 def test_secrets_are_masked(format_):
     write({"main.tf": SHOVEL + provider("east"), "terraform.tfvars": 'peer = "east"\npassword = "hunter2x"'})
     write({"b/main.tf": POLICY, "b/terraform.tfvars": 'admin_password = "hunter2x" "'})
@@ -321,6 +322,7 @@ AMAZON_MQ = {
 }
 
 
+@pytest.mark.slow
 def test_amazon_mq():
     write(AMAZON_MQ)
     assert places(check()) == [("MOM804", "main.tf", '<networkConnector networkTTL="2"')]

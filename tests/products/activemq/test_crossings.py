@@ -22,7 +22,6 @@ def result(shovels, manifest="", **configs):
     return outcome()
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("virtual", "target", "source", "expected"),
     [
@@ -84,13 +83,13 @@ def test_a_custom_plugin_is_a_gap():
     assert result(round_trip("a x", "a y"), a=activemq("a", more=plugin)) == "unknown"
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", ["queue://x", "topic://x"])
 @pytest.mark.parametrize("manifest", ["", DECLARED])
 @pytest.mark.parametrize(
     ("ttl", "is_excluded", "last", "loops"),
     [(1, False, "b", True), (1, True, "b", False), (1, False, "c", False), (2, False, "c", True)],
 )
+@pytest.mark.slow
 def test_a_consumer_is_demand_in_a_network(name, manifest, ttl, is_excluded, last, loops):
     excluded = [name.removeprefix("topic://")] * is_excluded
     first, second = (connector(peer, f'networkTTL="{ttl}"', excluded=excluded) for peer in "bc")
@@ -99,6 +98,7 @@ def test_a_consumer_is_demand_in_a_network(name, manifest, ttl, is_excluded, las
     assert {finding.code for finding in check().findings} & {"MOM801", "MOM816"} == ({"MOM801"} if loops else set())
 
 
+@pytest.mark.slow
 def test_a_queue_does_not_pass_a_consumer_beyond_the_ttl():
     first, second = (connector(peer, 'networkTTL="1"') for peer in "bc")
     configs = {"a": activemq("a", first), "b": activemq("b", second), "c": activemq("c")}
@@ -112,6 +112,7 @@ def test_consumers_at_two_brokers(name, expected):
     assert result(shovels, a=activemq("a", connector("b")), b=activemq("b")) == expected
 
 
+@pytest.mark.slow
 def test_a_static_bridge_competes_with_a_consumer():
     first = activemq("a", connector("b", static=["queue://x"]))
     assert result(round_trip("a x", "a x"), a=first, b=activemq("b")) == "unknown"
@@ -124,6 +125,7 @@ def test_a_virtual_topic_in_a_network(excluded, expected):
     assert found == expected
 
 
+@pytest.mark.slow
 def test_other_commands_follow_a_queue():
     result(
         round_trip("a x", "b y"),

@@ -96,6 +96,7 @@ def test_jaas_users(login_config, users, expected):
 
 
 @pytest.mark.parametrize("hub", [simple(), JAAS])
+@pytest.mark.slow
 def test_no_output_has_a_password(hub):
     deploy(pair(WRONG, hub=hub), beside={"users.properties": "link=k7right\n"})
     outputs = [run("check", ".", "--format", form)[1] for form in ("text", "json", "sarif")]

@@ -39,6 +39,7 @@ def test_a_queue_that_cannot_be_checked_is_not_proved():
     assert "the queue `orders` is not checked" in verdict(check())
 
 
+@pytest.mark.slow
 def test_connectors_for_queues_carry_no_topics():
     chain("ab", "topics: {t: {publishers: [a], subscribers: [b]}}", excluded=[">"])
     assert codes(check()) == ["MOM803 error"]
@@ -57,6 +58,7 @@ def test_a_standby_need_not_reach_its_active_broker():
 
 
 @pytest.mark.parametrize("attributes", ["", 'networkTTL="1"', 'consumerTTL="1"'])
+@pytest.mark.slow
 def test_fix_writes_ttls_that_take_effect(attributes):
     chain("abcde", "topics: {t: {publishers: [a], subscribers: [e]}}", attributes)
     run("fix", ".")

@@ -18,7 +18,7 @@ from tests.products.activemq.configs import broker, listed, mixed, to
 from tests.products.judging import copies, relay_of_files
 from tests.products.memory_files import read_bytes
 from tests.products.told import codes, verdict
-from tests.support.budget import examples, one_in
+from tests.support.budget import examples
 
 
 def read(connectors: str) -> Broker:
@@ -192,6 +192,7 @@ def ring(ttl: int, more: str = "") -> dict[str, str]:
     }
 
 
+@pytest.mark.slow
 def test_a_triangle_of_more_than_one_hop_gives_two_copies(tmp_path: Path) -> None:
     """ActiveMQ 5.17.2 delivered two copies with a TTL of 3, and one copy with a TTL of 1."""
     assert [outcome[0] for outcome in verdict(ring(3), tmp_path)] == ["MOM804"]
@@ -229,6 +230,7 @@ def test_a_fully_excluded_filter_is_unused(tmp_path: Path) -> None:
     assert verdict(files, tmp_path) == [("MOM805", "a.xml", 7)]
 
 
+@pytest.mark.slow
 def test_each_link_of_a_chain_needs_a_higher_message_ttl(tmp_path: Path) -> None:
     """Link i from the publisher needs a limit of i: 1 and 2 deliver, 2 and 1 do not."""
     for first, second, expected in (("1", "2", []), ("2", "1", ["MOM803"])):
@@ -263,6 +265,7 @@ def chain(folder: Path, first: str, second: str) -> str:
     return str(manifest)
 
 
+@pytest.mark.slow
 def test_a_chain_needs_enough_consumer_ttl(tmp_path: Path) -> None:
     """A link at distance d from the consumer needs a consumerTTL of d. The default is networkTTL, or else 1."""
     for first, second, expected in (
@@ -307,6 +310,7 @@ failures: {tolerate: {links: 1}}
     ]
 
 
+@pytest.mark.slow
 def test_connectors_of_one_name_to_one_broker_clash(tmp_path: Path) -> None:
     """Both use the client id ``NC_a_outbound``, so the second is refused. Ids at different brokers do not clash."""
     plain = '<networkConnector uri="static:(tcp://b.example:61616)"/>\n'
@@ -319,6 +323,7 @@ def test_connectors_of_one_name_to_one_broker_clash(tmp_path: Path) -> None:
     assert verdict(files, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_an_xml_comment_suppresses_a_finding(tmp_path: Path) -> None:
     for comment in (
         "<!-- momlint: ignore[MOM804] on purpose -->\n<!-- and\n why -->\n",
@@ -394,6 +399,7 @@ def _random_name(rng: random.Random, *, wild: bool) -> str:
 
 @pytest.mark.parametrize("seed", range(examples(300)))
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_copies_match_the_simulation(seed: int) -> None:
     rng = random.Random(f"activemq {seed}")
     names = [f"n{number}" for number in range(rng.randint(2, 5))]
@@ -485,7 +491,9 @@ class _Listening(_Simulated):
             self.connectors = kept
 
 
-@pytest.mark.parametrize("seed", one_in(4, range(examples(300))))
+@pytest.mark.parametrize("seed", range(examples(300)))
+@pytest.mark.exhaustive(3)
+@pytest.mark.slow
 def test_subscriptions_propagate_up_to_the_consumer_ttl(seed: int) -> None:
     rng = random.Random(f"consumers {seed}")
     names = [f"n{number}" for number in range(rng.randint(2, 5))]

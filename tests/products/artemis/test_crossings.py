@@ -99,7 +99,6 @@ SECURED = (
 BACKUP = "<ha-policy><replication><backup/></replication></ha-policy>"
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("config", "target", "source", "expected"),
     [
@@ -148,6 +147,7 @@ BACKUP = "<ha-policy><replication><backup/></replication></ha-policy>"
     ],
     ids=lambda value: value if value and len(value) < 20 else "",
 )
+@pytest.mark.slow
 def test_round_trip_through_one_broker(config, target, source, expected):
     assert result(round_trip(f"a {target}", f"a {source}"), a=config) == expected
 
@@ -166,7 +166,7 @@ def test_round_trip_through_one_broker(config, target, source, expected):
         ([upstream("b", "address")], [], "proved"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_round_trip_through_two_brokers(first, second, expected):
     assert result(round_trip("a x", "b x"), a=artemis(*first), b=artemis(*second)) == expected
 
@@ -205,6 +205,7 @@ def test_broker_properties_declare_acceptors_and_queues(protocols, expected):
     assert result(round_trip("a q.x", "a x::jobs"), "closed: true", a=artemis()) == expected
 
 
+@pytest.mark.slow
 def test_a_core_bridge_competes_with_a_consumer():
     assert result(round_trip("a x", "a x"), a=artemis(X, bridge("x", "b")), b=artemis(X)) == "unknown"
 
@@ -223,7 +224,6 @@ ORDERS, BACK = addresses(orders="orders"), [shovel("orders", "a orders")]
 QUEUES = 'remote-address-prefix="/queues/"'
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("parts", "shovels", "expected"),
     [
@@ -283,6 +283,7 @@ def test_a_connection_to_activemq():
     assert outcome() == "loop"
 
 
+@pytest.mark.slow
 def test_other_commands_follow_a_sender():
     result(
         [shovel("orders", "a x")], a=artemis(ORDERS, divert("x", "orders"), to_rabbit('<sender queue-name="orders"/>'))

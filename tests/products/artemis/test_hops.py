@@ -92,6 +92,7 @@ def test_a_bridge_needs_the_permission_to_send(hub, beside, expected):
     assert [code for code in codes(check()) if not code.endswith("note")] == expected
 
 
+@pytest.mark.slow
 def test_no_output_has_a_password_or_hash():
     deploy(core(bridge("link", "k7wrong")), beside={"artemis-users.properties": f"link = {HASH}\n"})
     output = "".join(run("check", ".", "--format", form)[1] for form in ("text", "json", "sarif"))
@@ -171,6 +172,7 @@ def member(name, seeds, password, hops=1):
 </cluster-connection></cluster-connections></core></configuration>"""
 
 
+@pytest.mark.slow
 def test_a_refused_cluster_user_breaks_only_the_links_of_its_member():
     configs = {name: member(name, sorted({*"abc"} - {name}), "k7right") for name in "abc"}
     configs["c"] = configs["c"].replace("<cluster-password>", "<cluster-user>other</cluster-user><cluster-password>")

@@ -110,6 +110,7 @@ def test_container_finds_properties_in_three_ways():
     assert codes(check()) == ["MOM801 error"]
 
 
+@pytest.mark.slow
 def test_operator_finding_is_located_and_masked():
     write_ring()
     (finding,) = check().findings
@@ -135,6 +136,7 @@ def test_size_limit():
     assert codes(check()) == ["MOM816 note"]
 
 
+@pytest.mark.slow
 def test_properties_in_a_secret():
     write_ring()
     write({"a.yaml": resource("a", [], "{extraMounts: {secrets: [links-bp]}}")})

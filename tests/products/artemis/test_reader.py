@@ -71,6 +71,7 @@ def ring(names: str, hops: int) -> dict[str, str]:
     }
 
 
+@pytest.mark.slow
 def test_a_mesh_duplicates_with_two_hops_but_not_with_one(tmp_path: Path) -> None:
     """The manual requires max-hops=1 in a mesh. In the source code, 0 or no limit also means one hop."""
     assert verdict(mesh(1), tmp_path) == []
@@ -82,6 +83,7 @@ def test_a_mesh_duplicates_with_two_hops_but_not_with_one(tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize("size", [3, 4, 5])
+@pytest.mark.slow
 def test_a_ring_needs_one_hop_less_than_it_has_brokers(size: int, tmp_path: Path) -> None:
     """The manual: "max-hops to n - 1 … so that every address in the ring receives the message exactly once"."""
     names = "abcde"[:size]
@@ -93,6 +95,7 @@ def test_a_ring_needs_one_hop_less_than_it_has_brokers(size: int, tmp_path: Path
     assert [outcome[0] for outcome in topology(tmp_path, ring(names, size), more)] == ["MOM804"]
 
 
+@pytest.mark.slow
 def test_a_pair_of_two_hops_sends_messages_back(tmp_path: Path) -> None:
     files = {f"{name}.xml": broker(name, federation(other, policies=policy(2)), other) for name, other in ("ab", "ba")}
     assert [outcome[0] for outcome in verdict(files, tmp_path)] == ["MOM804"]
@@ -147,6 +150,7 @@ def test_exclusions_and_policies_without_an_include(tmp_path: Path) -> None:
 # -- over AMQP ---------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_over_amqp_pairs_and_hubs_are_safe(tmp_path: Path) -> None:
     """The manual says that AMQP federation prevents loops between a pair of brokers. The same holds for a hub."""
     pair = {f"{name}.xml": broker(name, over_amqp(other)) for name, other in ("ab", "ba")}
@@ -157,6 +161,7 @@ def test_over_amqp_pairs_and_hubs_are_safe(tmp_path: Path) -> None:
     assert verdict({**hub, "hub.xml": broker("hub", "")}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_an_amqp_triangle_loops_without_a_limit(tmp_path: Path) -> None:
     """The manual: without max-hops "messages would loop forever amongst the three brokers"; with 1 they do not."""
     peers = {"a": "bc", "b": "ac", "c": "ab"}
@@ -168,6 +173,7 @@ def test_an_amqp_triangle_loops_without_a_limit(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_each_sort_of_federation_counts_its_own_hops(tmp_path: Path) -> None:
     """a, b over AMQP, c by address federation with one hop, d over AMQP with two: both limits are kept."""
     files = {
@@ -183,6 +189,7 @@ def test_each_sort_of_federation_counts_its_own_hops(tmp_path: Path) -> None:
     assert topology(tmp_path, files, more) == [("MOM803", "d.xml", FIRST + 2)]
 
 
+@pytest.mark.slow
 def test_a_sender_and_a_receiver_of_one_destination_are_a_loop(tmp_path: Path) -> None:
     """The manual: "Do not create a sender and a receiver to the same destination. This creates an infinite loop"."""
     both = (
@@ -214,6 +221,7 @@ def test_a_bridge_over_amqp_puts_a_prefix_before_names() -> None:
 # -- bridges -----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_two_opposite_core_bridges_are_a_loop(tmp_path: Path) -> None:
     files = {f"{name}.xml": broker(name, bridge(other, "x.y"), other) for name, other in ("ab", "ba")}
     assert verdict(files, tmp_path) == [("MOM801", "b.xml", FIRST + 1)]
@@ -223,6 +231,7 @@ def test_two_opposite_core_bridges_are_a_loop(tmp_path: Path) -> None:
     assert [outcome[0] for outcome in verdict(files, tmp_path)] == ["MOM801"]
 
 
+@pytest.mark.slow
 def test_a_divert_feeds_a_bridge(tmp_path: Path) -> None:
     """The manual combines a divert and a bridge to forward messages. They then have the bridge's address."""
 
@@ -266,6 +275,7 @@ def test_the_address_of_a_bridges_source_queue() -> None:
 WANTED = "subscriptions: [{at: b, filter: x.#}, {at: c, filter: x.#}]\npublications: [{at: a, filter: x.y}]"
 
 
+@pytest.mark.slow
 def test_a_chain_of_one_hop_does_not_reach_its_end(tmp_path: Path) -> None:
     """The manual says that A → B → C needs a max-hops of 2, so that A learns of C's queues."""
     for first, second, expected in ((1, 1, ["MOM803"]), (2, 1, []), (1, 2, ["MOM803"]), (2, 2, [])):
@@ -277,6 +287,7 @@ def test_a_chain_of_one_hop_does_not_reach_its_end(tmp_path: Path) -> None:
         assert [outcome[0] for outcome in topology(tmp_path, files, WANTED)] == expected, (first, second)
 
 
+@pytest.mark.slow
 def test_connectors_of_a_cluster_are_seeds(tmp_path: Path) -> None:
     """Members that each name one seed form a full mesh, without losses or duplicates."""
     files = {name: broker(name, cluster(other, hops=None, direct=False), other) for name, other in ("ab", "bc", "ca")}
@@ -290,6 +301,7 @@ def test_connectors_of_a_cluster_are_seeds(tmp_path: Path) -> None:
     assert topology(tmp_path, files, WANTED) == []
 
 
+@pytest.mark.slow
 def test_a_cluster_address_is_a_prefix(tmp_path: Path) -> None:
     files = {
         "a": broker("a", cluster("b", more="<address>y.,!y.secret.</address>"), "b"),
@@ -451,6 +463,7 @@ def test_formatting_does_not_change_the_verdict(tmp_path: Path) -> None:
     assert verdict(renamed, tmp_path) == [(code, f"x{file}", line) for code, file, line in expected]
 
 
+@pytest.mark.slow
 def test_a_comment_suppresses_a_finding(tmp_path: Path) -> None:
     files = mesh(-1)
     ((_, name, line),) = verdict(files, tmp_path)
@@ -465,6 +478,7 @@ def test_a_closed_manifest_reports_unknown_peers(tmp_path: Path) -> None:
     assert [outcome[:2] for outcome in topology(tmp_path, files, "")] == [("MOM808", "a.xml")]
 
 
+@pytest.mark.slow
 def test_a_manifest_from_the_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -491,6 +505,7 @@ def test_fix_leaves_its_files_alone(tmp_path: Path, capsys: pytest.CaptureFixtur
     assert {name: (tmp_path / name).read_text() for name in files} == files
 
 
+@pytest.mark.slow
 def test_mqtt_bridges_can_connect_to_artemis(tmp_path: Path) -> None:
     """`plant/a` is `plant.a`; what comes by MQTT has made no hop of a federation."""
     edge = "connection up\naddress hub.example:1883\ntopic plant/# out 0\n"

@@ -84,6 +84,7 @@ def test_unrelated_resources_leave_brokers_proved():
     assert verdict(check()).startswith("Proved: no message loops")
 
 
+@pytest.mark.slow
 def test_the_address_of_an_endpoint_appears_in_no_output():
     subscription = (
         'topic_arn = aws_sns_topic.orders.arn\nprotocol = "https"\nendpoint = "https://h.example/s3cr3tt0k3n"'
@@ -112,6 +113,7 @@ def test_trace_reads_the_attributes_of_a_published_message():
         assert run("trace", ".", "--from", "topic/post", "--to", "queue/letters", "--message", "m.json")[0] == code
 
 
+@pytest.mark.slow
 def test_diff_gives_an_event_that_no_longer_arrives():
     write({"old/main.tf": CLEAN, "new/main.tf": CLEAN.replace("1000", "2000")})
     code, output = run("diff", "old", "new", "--format", "json")
@@ -124,6 +126,7 @@ def test_diff_gives_an_event_that_no_longer_arrives():
     assert run("diff", "new", "old")[0] == 0
 
 
+@pytest.mark.slow
 def test_diff_reports_a_removed_grant():
     write({"old/main.tf": CLEAN, "new/main.tf": EXAMPLE})
     assert "from `topic/refunds` no longer reaches `queue/review`" in run("diff", "old", "new")[1]
@@ -141,7 +144,7 @@ def test_diff_reports_a_removed_grant():
         ("shop.till/#: {publishers: [bus/shop], subscribers: [queue/review], durable: true}", ["MOM102 error"]),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_requirement(requirement, expected):
     write({"aws/main.tf": CLEAN, "topology.yaml": f"momlint: 1\ndeployment: aws\ntopics:\n  {requirement}\n"})
     assert codes(report := check()) == expected
@@ -149,12 +152,14 @@ def test_a_requirement(requirement, expected):
 
 
 @pytest.mark.parametrize("message", ["", ", message: {total: 1}"])
+@pytest.mark.slow
 def test_a_refused_link_still_breaks_never(message):
     requirement = f"'#': {{publishers: [topic/refunds], never: [queue/review]{message}}}"
     write({"aws/main.tf": EXAMPLE, "topology.yaml": f"momlint: 1\ndeployment: aws\ntopics:\n  {requirement}\n"})
     assert sorted(codes(check())) == ["MOM803 error", "MOM819 error"]
 
 
+@pytest.mark.slow
 def test_baselines_suppressions_the_hook_and_the_diagram():
     write({"main.tf": EXAMPLE})
     assert run("check", "--force-exclude", "--changed", "main.tf")[0] == 1

@@ -60,6 +60,7 @@ def test_every_link_is_counted_once(more, status, covered, reason):
     assert [link.get("omission") for link in inspect()[0]["links"]].count(reason) == (1 if reason else 2)
 
 
+@pytest.mark.slow
 def test_each_report_has_the_counts_of_all_deployments():
     write({"shop/main.tf": SOUND, "partner/main.tf": TOPIC + subscription("sqs", FOREIGN)})
     expected = {"declared": 2, "covered": 1, "omitted": {"external-destination": 1}}

@@ -49,6 +49,7 @@ def test_a_finding_shows_deployed_names_and_keeps_the_ids_in_its_data():
     assert "aws_sqs_queue.shipping.arn" in finding.help
 
 
+@pytest.mark.slow
 def test_a_stored_baseline_matches():
     queues = queue("shipping", "prod-shipping", "") + queue("audit", "prod-audit", "policy = var.policy")
     write({"aws/main.tf": TOPIC + queues, "known.json": json.dumps({"version": 1, "findings": BASELINE})})
@@ -64,6 +65,7 @@ def test_a_requirement_accepts_each_name(name):
     assert [entry.state for entry in check().verdict.requirements] == ["holds"]
 
 
+@pytest.mark.slow
 def test_a_deployed_name_finds_its_topology_beside_brokers():
     broker = 'resource "aws_mq_broker" "hub" {\n  broker_name = "hub"\n  engine_type = "ActiveMQ"\n}\n'
     write({"aws/main.tf": broker + TOPIC + queue("shipping", "prod-shipping")})
@@ -79,6 +81,7 @@ def test_a_label_wins_over_the_deployed_name_of_another_resource():
     assert [run(*route, name)[0] for name in ("queue/shipping", "shipping")] == [1, 0]
 
 
+@pytest.mark.slow
 def test_one_name_in_two_regions_is_ambiguous(capsys):
     abroad = 'provider "aws" {\n  alias = "us"\n  region = "us-east-1"\n}\n'
     queues = queue("home", "jobs") + queue("abroad", "jobs", f"provider = aws.us\n  {GRANT}")
@@ -97,6 +100,7 @@ def test_a_name_that_is_partly_unknown_is_not_shown():
     assert codes(check()) == []
 
 
+@pytest.mark.slow
 def test_trace_and_why_show_deployed_names_and_give_ids_to_programs(capsys):
     write({"main.tf": TOPIC + queue("shipping", "prod-shipping") + queue("audit", "prod-audit")})
     output = run("trace", ".", "--from", "prod-orders")[1]
@@ -120,6 +124,7 @@ def test_the_diagram_has_deployed_names_and_nouns():
     assert picture.noun.plural == "resources"
 
 
+@pytest.mark.slow
 def test_diff_shows_deployed_names_and_gives_ids_to_programs():
     write({"old/main.tf": TOPIC + queue("shipping", "prod-shipping"), "new/main.tf": TOPIC})
     output = run("diff", "old", "new")[1]

@@ -19,7 +19,6 @@ def unadmitted(kind, form="terraform"):
     return deployment.files(form)
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.usefixtures("repository")
 @pytest.mark.parametrize(
     ("kind", "files", "expected"),

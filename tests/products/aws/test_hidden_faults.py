@@ -89,6 +89,7 @@ def test_a_target_looks_for_its_rule_in_its_own_region(provider, expected):
 
 
 @pytest.mark.parametrize(("region", "expected"), [("eu-west-1", []), ("us-east-1", ["MOM803 error"])])
+@pytest.mark.slow
 def test_the_resources_of_a_service_are_in_its_region(region, expected):
     resources = f"""
 functions:

@@ -104,7 +104,7 @@ def test_two_lookups_may_be_one():
         ("data.aws_sqs_queue.inbox.arn", "data.aws_sqs_queue.inbox.url"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_policy_for_an_external_queue_admits_and_refuses(arn, url):
     origins = module("inbox", "example/queue/aws"), resource("aws_sqs_queue", "inbox", block="data", name='"inbox"')
     links = subscription(arn), subscription(arn, topic="aws_sns_topic.returns.arn", name="returns")
@@ -117,6 +117,7 @@ def test_a_policy_for_a_modules_other_queue_decides_nothing():
     assert results(*parts) == ["unchecked"]
 
 
+@pytest.mark.slow
 def test_a_policy_for_a_modules_queue_is_not_for_a_declared_one():
     parts = ORDERS, INBOX, module("other", "example/queue/aws"), subscription("aws_sqs_queue.inbox.arn")
     assert results(*parts, grant("module.other.queue_url")) == ["refused"]
@@ -165,7 +166,6 @@ ROLE = IRELAND + '\nassume_role { role_arn = "arn:aws:iam::%s:role/deploy" }'
         (twins("region = var.main", "region = var.standby"), "unknown"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_one_name_in_two_places_is_two_topics(parts, twin):
     assert results(*parts) == ["admitted", twin]
 
@@ -173,7 +173,6 @@ def test_one_name_in_two_places_is_two_topics(parts, twin):
 @pytest.mark.parametrize(
     ("region", "expected"), [("eu-west-1", "refused"), ("${var.region}", "refused"), ("us-east-1", "unchecked")]
 )
-@pytest.mark.sampled(3)
 def test_an_arn_in_text_names_a_declared_queue_unless_its_region_differs(region, expected):
     link = subscription(f'format("arn:aws:sqs:%s:%s:inbox", "{region}", data.aws_caller_identity.own.account_id)')
     assert results(f'provider "aws" {{ {IRELAND} }}\n', ORDERS, INBOX, link) == [expected]
@@ -193,7 +192,6 @@ ALIAS = resource("aws_lambda_alias", "live", name='"live"', function_name="aws_l
         ("aws_lambda_function.worker.qualified_arn", '"worker"', "null", "unchecked"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_an_alias_has_its_own_permissions(target, function, qualifier, expected):
     permitted = permission(function, qualifier=qualifier)
     assert results(ORDERS, WORKER, ALIAS, permitted, subscription(target, protocol="lambda")) == [expected]
@@ -226,7 +224,6 @@ JOINED = ["arn:", {"Ref": "AWS::Partition"}, ":lambda:", {"Ref": "AWS::Region"},
         ({"Fn::GetAtt": ["Worker", "Arn"]}, {"Fn::Sub": "${Other}-worker"}, ["MOM816"]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_template_names_a_function_in_text(endpoint, permitted, expected):
     assert template(endpoint, permitted) == expected
     assert verdict(check()).startswith("Proved") == (not expected)

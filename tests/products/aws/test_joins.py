@@ -53,7 +53,6 @@ def names():
     return [deployment["name"] for deployment in inspect(".")]
 
 
-@pytest.mark.sampled(7)
 @pytest.mark.parametrize(("name", "kind"), [(name, kind) for name, (_, kinds) in CONSUMERS.items() for kind in kinds])
 def test_the_key_of_a_topic_in_another_deployment_is_judged(name, kind):
     write(consumer(CONSUMERS[name][0]) | PROVIDERS[kind](MANAGED))
@@ -152,8 +151,8 @@ inputs = merge(jsondecode(get_env("SETTINGS")), { pager = dependency.core.output
 """
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("style", ["dependency", "included", "state"])
+@pytest.mark.slow
 def test_terragrunt_units_are_joined(style):
     service = remote_state("s3", bucket="shop-state", key="${var.pager}/core/state")
     write({"modules/core/main.tf": topic_module().replace(f'"{MANAGED}"', "var.key") + 'variable "key" {}\n'})
@@ -170,7 +169,6 @@ def test_terragrunt_units_are_joined(style):
     assert (codes(check()), len(names())) == (REFUSED, 2)
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("source", "expected"), [({"Fn::ImportValue": "shop-pager"}, []), ({"Ref": "Pager"}, REFUSED)])
 def test_generated_names_of_two_stacks_differ(source, expected):
     write({"core.json": topic_template(None), "service.json": subscriber(source)})
@@ -200,6 +198,7 @@ def test_one_side_alone_is_external_and_the_hook_checks_both():
         assert "MOM803" in run("check", "--changed", changed)[1]
 
 
+@pytest.mark.slow
 def test_a_worker_repeats_the_join():
     write(consumer(IMPORT) | PROVIDERS["template"](MANAGED))
     workspace = Options().workspace()._replace(folders=(".",))
@@ -283,7 +282,6 @@ UNKNOWN = ["MOM816 note"]
 SSM_URL = 'data "aws_ssm_parameter" "url" {\n  name = "/billing/invoices/url"\n}'
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("other", "expected"),
     [

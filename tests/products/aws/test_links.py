@@ -199,7 +199,6 @@ def assert_verdict(deployment, form, expected):
     assert verdict(report).startswith("Proved") == (not expected)
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("name", CASES)
 def test_every_format_gives_the_verdict(name, form):
@@ -231,7 +230,6 @@ def condition(test, key, value):
         (condition("ArnEquals", "aws:SourceArn", "<var.topic>"), NOTE),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_statement(changes, expected):
     subscribed(deployment := Deployment(), allow(SNS, SEND, QUEUE) | changes)
     assert_verdict(deployment, "terraform", expected)

@@ -74,7 +74,6 @@ def parent(admitted, nest=stack):
     return {"shop.json": json.dumps({"Resources": resources}, indent=1)}
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize("nest", [stack, application, uploaded, asset])
 def test_parameters_go_in_and_outputs_come_out(nest):
     write(TEMPLATES | parent({"Fn::Join": [",", [REFUNDS, ORDERS]]}, nest))

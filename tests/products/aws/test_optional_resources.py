@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.budget import one_in
 from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -17,8 +16,8 @@ PROVED, REFUSED, UNKNOWN = set(), {"MOM803"}, {"MOM816"}
 
 
 def rows(values):
-    """Return test parameters, of which most are marked slow."""
-    return one_in(6, (pytest.param(*row) if isinstance(row, tuple) else row for row in values))
+    """Return test parameters."""
+    return [pytest.param(*row) if isinstance(row, tuple) else row for row in values]
 
 
 def found(*texts, **files):
@@ -228,6 +227,7 @@ def test_an_optional_key_refuses_only_a_link_that_needs_it(service, count, expec
 
 
 @pytest.mark.parametrize(("meta", "key"), rows([(ON, "count.index"), ("for_each = var.queues", "each.key")]))
+@pytest.mark.slow
 def test_the_advised_policy_is_for_each_instance(meta, key):
     declared = queue(meta), subscription(meta, f"{QUEUE}[{key}].arn")
     assert found(*declared) == REFUSED

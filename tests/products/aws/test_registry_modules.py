@@ -41,11 +41,11 @@ ADMITS = {"create_queue_policy": "true", "queue_policy_statements": statements("
         ({"version": '">= 3, < 6"'}, ["unchecked"]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_the_queue_module(inputs, expected):
     assert results(ORDERS, published("inbox", "sqs", name='"inbox"', **inputs), TO_MODULE) == expected
 
 
+@pytest.mark.slow
 def test_a_modules_queue_has_its_released_name_and_a_policy_beside_it():
     queue = published("inbox", "sqs", name='"inbox"')
     assert results(ORDERS, queue, TO_MODULE, grant("module.inbox.queue_url")) == ["admitted"]
@@ -91,7 +91,6 @@ def test_an_alarm_notifies_the_slack_module(key, expected):
         ("var.triggers", "unknown"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_the_triggers_of_the_function_module(triggers, expected):
     function = published("worker", "lambda", function_name='"worker"', allowed_triggers=triggers)
     link = subscription("module.worker.lambda_function_arn", protocol="lambda")
@@ -101,7 +100,6 @@ def test_the_triggers_of_the_function_module(triggers, expected):
 
 @pytest.mark.parametrize(("rule", "expected"), [("orders", "admitted"), ("returns", "refused")])
 @pytest.mark.parametrize("bus", [{"bus_name": '"shop"'}, {"create_bus": "false"}])
-@pytest.mark.sampled(3)
 def test_the_rules_of_the_bus_module(bus, rule, expected):
     pattern = '{ event_pattern = jsonencode({ source = ["shop"] }) }'
     rules, targets = (
@@ -121,7 +119,6 @@ def test_the_rules_of_the_bus_module(bus, rule, expected):
         ("example/grants/aws", "depends_on", "refused"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_only_a_module_that_may_grant_access_leaves_a_missing_grant_open(source, argument, expected):
     call = module("other", source, **{argument: "[aws_sqs_queue.inbox]"})
     assert results(ORDERS, INBOX, call, subscription("aws_sqs_queue.inbox.arn")) == [expected]
@@ -133,6 +130,7 @@ def test_a_root_with_only_modules_is_read():
     assert results(topic, published("inbox", "sqs", name='"inbox"')) == ["refused"]
 
 
+@pytest.mark.slow
 def test_the_advice_for_a_modules_queue_uses_its_outputs():
     parts = published("orders", "sns", name='"orders"'), published("inbox", "sqs", name='"inbox"')
     parts += (subscription("module.inbox.queue_arn", "module.orders.topic_arn"),)

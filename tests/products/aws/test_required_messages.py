@@ -64,6 +64,7 @@ def states(report):
 
 
 @pytest.mark.parametrize("message", [CREATED, "created.json"])
+@pytest.mark.slow
 def test_a_message_fails_at_the_filter_that_drops_it(message):
     entry, files = f"{TO_SHIPPING}, message: {message}", {"created.json": CREATED}
     assert verdict(require(entry, files=files)).startswith("Proved")
@@ -72,6 +73,7 @@ def test_a_message_fails_at_the_filter_that_drops_it(message):
     assert "`event_type`" in report.findings[0].message
 
 
+@pytest.mark.slow
 def test_a_forbidden_message_fails_at_the_filter_that_passes_it():
     entry = f"{NOT_SHIPPING}, message: {CREATED}"
     assert places(require(entry)) == [("MOM819", "main.tf", FILTER_LINE)]
@@ -100,6 +102,7 @@ def test_an_inline_message_has_the_types_of_yaml():
 
 
 @pytest.mark.parametrize("route", [TO_SHIPPING, NOT_SHIPPING])
+@pytest.mark.slow
 def test_a_label_is_unchecked_and_the_help_states_its_message(route):
     report = require(route, ONLY_PAID, key="order.created")
     assert (codes(report), states(report)) == (["MOM816 note"], ["unchecked"])
@@ -128,7 +131,6 @@ def test_a_label_holds_without_a_filter():
     assert states(require(TO_SHIPPING, re.sub(r"  filter_policy.*\n", "", SHOP))) == ["holds"]
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("message", "place", "words"),
     [
@@ -143,6 +145,7 @@ def test_a_label_holds_without_a_filter():
         ("null", ("topology.yaml", 4), "no value"),
     ],
 )
+@pytest.mark.slow
 def test_an_unusable_message_is_an_error(message, place, words):
     files = {"broken.json": '{"source":\n}', "list.json": "[]", "deep.json": "[" * 200_000}
     report = require(f"{TO_LEDGER}, message: {message}", files=files)
@@ -172,6 +175,7 @@ def test_the_cache_and_the_hook_notice_the_file(tmp_path_factory, monkeypatch):
         assert run("check", *cache, "--force-exclude", "--changed", "events/m.json")[0] == code
 
 
+@pytest.mark.slow
 def test_init_writes_a_requirement_for_each_value_and_none_for_dead_letters():
     write({"main.tf": SHOP})
     write({"topology.yaml": (text := run("init", "--requirements")[1])})
@@ -256,6 +260,7 @@ def test_a_filter_that_lists_some_values_itself_is_reported_at_the_filter():
     assert places(require(f"{TO_SHIPPING}, message: {CREATED}", module)) == [("MOM803", "main.tf", FILTER_LINE)]
 
 
+@pytest.mark.slow
 def test_diff_lists_the_values_that_a_destination_loses():
     write({"old/main.tf": SHOP, "new/main.tf": ONLY_PAID})
     for format_ in ("text", "markdown"):

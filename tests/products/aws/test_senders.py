@@ -298,7 +298,6 @@ def files_of(name, form):
 
 
 @pytest.mark.exhaustive(3)
-@pytest.mark.sampled(7)
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("name", CASES)
 def test_every_format_gives_the_verdict(name, form):
@@ -308,7 +307,6 @@ def test_every_format_gives_the_verdict(name, form):
     assert verdict(report).startswith("Proved") == (not expected)
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("form", "reference"), [("terraform", "<aws_iam_policy.limit.arn>"), ("yaml", {"Ref": "limit"})]
 )
@@ -363,6 +361,7 @@ def test_the_advised_policy_admits_the_budgets_of_the_account(form):
 @pytest.mark.parametrize(
     "name", ["destination_without_grant", "poller_that_cannot_delete", "poller_that_cannot_decrypt"]
 )
+@pytest.mark.slow
 def test_the_advised_statement_completes_the_role(name):
     write(files := files_of(name, "terraform"))
     policy = f"jsonencode({{Statement = [{advised_code()}]}})"
@@ -414,7 +413,6 @@ def test_a_log_filter_needs_the_advised_permission(file):
     assert verdict(check()).startswith("Proved")
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("principal", "source", "expected"),
     [

@@ -29,6 +29,7 @@ def links(*arguments):
     return sorted((link["from"], link["to"]) for deployment in deployments for link in deployment["links"])
 
 
+@pytest.mark.slow
 def test_a_subscription_is_counted_beside_the_links_of_other_deployments():
     write(service("sns: {topicName: orders, filterPolicy: {kind: [refund]}}"), "app")
     redrive = "RedrivePolicy: {deadLetterTargetArn: !GetAtt Failed.Arn}"
@@ -110,7 +111,6 @@ params: {default: {topic: usual, other: base}, dev: {topic: own}}
 """
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("value", "options", "name"),
     [

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.repositories import check, write
 
-pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.sampled(4)]
+pytestmark = [pytest.mark.usefixtures("repository")]
 
 START = """
 Parameters: {Stage: {Type: String}, Size: {Type: String}}

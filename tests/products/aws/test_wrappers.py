@@ -73,7 +73,6 @@ def listed(name, value):
     return {"body": {"MessageAttributes": {name: {"Value": [value]}}}}
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("raw", "pattern", "message", "expected"),
     [

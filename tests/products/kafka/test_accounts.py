@@ -41,7 +41,6 @@ def faults():
         ({"port": 9094}, UNREACHABLE),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_client_needs_its_listener_its_topic_and_its_group(settings, expected):
     write({"all.yaml": secured() + TRACKER, "app.yaml": client(**{"USERNAME": "tracker", **settings})})
     assert faults() == expected
@@ -59,7 +58,6 @@ def test_a_client_needs_its_listener_its_topic_and_its_group(settings, expected)
     ],
     ids=["super user", "unknown super user", "custom", "none", "unlisted topic", "cluster elsewhere"],
 )
-@pytest.mark.sampled(3)
 def test_the_cluster_may_allow_more_than_the_acls(cluster, expected):
     write({"all.yaml": cluster + TRACKER, "app.yaml": client(USERNAME="tracker", TOPIC="invoices")})
     assert faults() == expected
@@ -77,7 +75,6 @@ def test_the_cluster_may_allow_more_than_the_acls(cluster, expected):
     ],
     ids=["user", "two users", "prefix", "access", "named access", "other namespace"],
 )  # fmt: skip
-@pytest.mark.sampled(3)
 def test_a_secret_identifies_the_user(text, settings, expected):
     write({"all.yaml": text + TRACKER, "app.yaml": client(TOPIC="parcels", **settings)})
     assert hops()["app"].user == expected
@@ -90,7 +87,6 @@ def test_rights_at_a_cluster_elsewhere_prove_no_prohibition():
 
 
 @pytest.mark.parametrize(("port", "expected"), [(9092, []), (9093, UNREACHABLE), (29092, UNREACHABLE)])
-@pytest.mark.sampled(3)
 def test_a_container_has_only_the_listeners_that_it_states(port, expected):
     settings = {
         "KAFKA_NODE_ID": "1",

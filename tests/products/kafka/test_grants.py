@@ -47,7 +47,6 @@ def prefix(name, *operations, **fields):
         ([acl(name, "Read") for name in ("invoices", "refunds", "returns", "parcels.scaned")], [IDLE]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_grant_matches_nothing_in_three_cases(acls, expected):
     write({"all.yaml": secured() + TOPICS + user("tracker", *acls)})
     assert reasons() == expected
@@ -95,7 +94,6 @@ def test_a_super_user_does_not_count_as_a_creator(super_users, expected):
     ],
     ids=["topic template", "user template", "renamed", "folder", "kustomization", "mirror", "near mirror"],
 )
-@pytest.mark.sampled(3)
 def test_other_input_may_supply_the_topic(files):
     write({"main/all.yaml": secured() + TOPICS + user("tracker", acl("invoices", "Read")), **files})
     assert reasons() == []
@@ -203,7 +201,6 @@ def test_a_grant_on_a_hosted_cluster_names_its_doubt(text, doubts):
         ("${CLUSTER}", []),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_label_must_name_a_cluster(label, expected):
     write({"cluster/kafka.yaml": secured("main-bus"), "app/all.yaml": user("a", cluster=label) + topic("t", label)})
     assert reasons() == expected * 2
@@ -225,7 +222,7 @@ def test_a_stray_topic_gives_one_finding():
         ("buss", {"chart/Chart.yaml": CHART, "chart/templates/k.yaml": resource("Kafka", "{{ .Values.name }}", {})}),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_other_input_may_make_a_label_right(label, files):
     write({"all.yaml": secured() + user("tracker", cluster=label), **files})
     assert reasons() == []

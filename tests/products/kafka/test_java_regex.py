@@ -73,7 +73,6 @@ def test_automata_agree_with_java():
     assert min(seen["invalid"], seen["matching"]) > 1_500
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("there", "back", "loops"),
     [
@@ -85,6 +84,7 @@ def test_automata_agree_with_java():
         ("(ab)+", "a(ba)*", False),
     ],
 )
+@pytest.mark.slow
 def test_opposite_flows_loop_only_if_their_expressions_overlap(there, back, loops):
     mirror(there, back)
     report = check()
@@ -109,7 +109,7 @@ def test_opposite_flows_loop_only_if_their_expressions_overlap(there, back, loop
         ("(?i)b, AA", "MOM801 error"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_unusual_lists(topics, expected):
     mirror(topics, "aa")
     assert codes(check()) == [expected]

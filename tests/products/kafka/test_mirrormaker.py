@@ -64,6 +64,7 @@ def test_wildcards_for_regular_expressions(expression: str, expected: list[str] 
     assert globs_of(parse(expression)) == expected
 
 
+@pytest.mark.slow
 def test_wildcards_match_what_the_expressions_match() -> None:
     rng = random.Random("globs")
     said = 0
@@ -192,6 +193,7 @@ def test_a_pair_that_renames_is_fine(tmp_path: Path) -> None:
     assert verdict({"mm2.properties": both}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_a_pair_that_keeps_names_loops(tmp_path: Path) -> None:
     """The identity policy has no loop prevention. The loop is reported at the later flow."""
     both = clusters("A", "B") + IDENTITY + flow("A", "B") + flow("B", "A")
@@ -202,6 +204,7 @@ def test_a_pair_that_keeps_names_loops(tmp_path: Path) -> None:
     assert verdict({"mm2.properties": apart}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_formatting_does_not_change_the_verdict(tmp_path: Path) -> None:
     both = clusters("A", "B") + IDENTITY + flow("A", "B") + flow("B", "A")
     for text in (
@@ -214,6 +217,7 @@ def test_formatting_does_not_change_the_verdict(tmp_path: Path) -> None:
         assert verdict({"mm2.properties": text}, tmp_path) == [("MOM801", "mm2.properties", 6)]
 
 
+@pytest.mark.slow
 def test_bootstrap_servers_identify_a_cluster_across_files(tmp_path: Path) -> None:
     """Each site runs a separate MirrorMaker process with its own file."""
     east = clusters("A", "B") + IDENTITY + flow("A", "B")
@@ -230,6 +234,7 @@ def test_the_same_flow_in_two_files_sends_one_copy(tmp_path: Path) -> None:
     assert verdict({"one.properties": text, "two.properties": text}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_mismatched_aliases_grow_topic_names_without_limit(tmp_path: Path) -> None:
     """A flow cannot tell that a topic came from A if the other file uses a different alias for A."""
     east = clusters("A", "B") + flow("A", "B")
@@ -247,6 +252,7 @@ def test_a_comment_suppresses_a_finding(tmp_path: Path) -> None:
     assert verdict({"mm2.properties": both}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_the_imported_topology_has_the_same_findings(tmp_path: Path) -> None:
     from momlint.cli.converting.importing import import_files
 
@@ -309,6 +315,7 @@ def _simulate(rules: list[Rule], at: str, topic: str) -> tuple[str, dict[tuple[s
 
 @pytest.mark.parametrize("seed", range(examples(200)))
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_copies_match_the_simulation(seed: int) -> None:
     rng = random.Random(f"mm2 {seed}")
     names = ["A", "B", "C", "D"][: rng.randint(2, 4)]
@@ -348,7 +355,6 @@ def test_copies_match_the_simulation(seed: int) -> None:
 
 @pytest.mark.parametrize("separator", [".", "_"])
 @pytest.mark.parametrize("parts", ["a eu b", "eu a", "a eu", "a europe b", "us a", "a asia b"])
-@pytest.mark.sampled(3)
 def test_a_required_topic_that_names_the_target_is_skipped(parts: str, separator: str, tmp_path: Path) -> None:
     topic = separator.join(parts.split())
     settings = clusters("us", "eu", "asia") + f"replication.policy.separator = {separator}\n" + flow("us", "eu")

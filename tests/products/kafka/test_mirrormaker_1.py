@@ -62,7 +62,6 @@ def test_opposite_processes(package, program, topics, expected):
         ("kafka-mirror-maker mm2.properties", ["MOM813 error"]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_second_process(line, expected):
     write({"zookeeper.cfg": "zookeeper.connect=b:2181", "other-group.cfg": "bootstrap.servers=a:9092\ngroup.id=h"})
     write(CLIENTS | compose(command("a", "b"), line))

@@ -110,6 +110,7 @@ TOLERATE = "failures: {tolerate: {brokers: 1}}\n"
         (1, "confluentinc/cp-kafka:latest", "", []),
     ],
 )
+@pytest.mark.slow
 def test_an_offsets_topic_with_fewer_copies_than_a_write_needs(offsets, image, options, expected):
     write({"kafka.yaml": STATEFUL_SET % (offsets, image, options)})
     report = check()
@@ -129,7 +130,6 @@ def test_an_offsets_topic_with_fewer_copies_than_a_write_needs(offsets, image, o
         (server("wurstmeister/kafka:2.13-2.8.1"), "/kafka/kafka-logs-HOSTNAME"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_development_server_is_quiet(service, folder):
     compose({"kafka": service})
     assert run("check", ".")[0] == 0
@@ -320,6 +320,7 @@ def test_a_topic_is_a_required_store(subscriber, factor, expected):
 
 
 @pytest.mark.parametrize("file", ["compose.yaml", "kafka/compose.yaml"])
+@pytest.mark.slow
 def test_a_cluster_does_not_change_the_requirements_of_other_brokers(file):
     write({"edge.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()})
     bridged = {
@@ -345,6 +346,7 @@ def mirrored(target_size=3, more="", **settings):
     write({"mm2.properties": MIRROR + more})
 
 
+@pytest.mark.slow
 def test_a_mirror_gives_its_aliases_to_the_clusters():
     mirrored()
     assert {name: cluster.members[0].name for name, cluster in clusters().items()} == {"A": "a-1", "B": "b-1"}
@@ -353,6 +355,7 @@ def test_a_mirror_gives_its_aliases_to_the_clusters():
     assert (numbers(remote), remote.links) == ((2, 1, None), ("mm2.A->B",))
 
 
+@pytest.mark.slow
 def test_a_mirror_cannot_create_more_copies_than_its_target_has_brokers():
     mirrored(1, "offset.storage.replication.factor = 1\nB.config.storage.replication.factor = 1\n", **{OFFSETS: 1})
     assert {store.name: store.requested_copies for store in clusters()["B"].stores} == {
@@ -365,12 +368,14 @@ def test_a_mirror_cannot_create_more_copies_than_its_target_has_brokers():
 
 
 @pytest.mark.parametrize(("factor", "state"), [(3, "Proved"), (1, "Failed")])
+@pytest.mark.slow
 def test_a_remote_topic_has_the_factor_of_its_mirror(factor, state):
     mirrored(more=f"replication.factor = {factor}\n")
     report = require("orders: {publishers: [A], subscribers: [B], arrives_as: A.orders}", TOLERATE)
     assert verdict(report).startswith(state)
 
 
+@pytest.mark.slow
 def test_unknown_settings_keep_the_proof_of_a_mirror():
     write({"mm2.properties": MIRROR})
     topics = "orders: {publishers: [A], subscribers: [B], arrives_as: A.orders}"
@@ -380,6 +385,7 @@ def test_unknown_settings_keep_the_proof_of_a_mirror():
     assert verdict(require(topics, TOLERATE)) == before
 
 
+@pytest.mark.slow
 def test_a_cluster_does_not_join_the_mirrors_of_two_environments():
     compose({**brokers("a", 3), **brokers("b", 3)})
     write({f"{name}/mm2.properties": MIRROR for name in ("dev", "prod")})

@@ -103,7 +103,6 @@ def assert_works():
     assert "Proved" in verdict(report)
 
 
-@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("changes", "reason", "line"),
     [
@@ -144,7 +143,6 @@ def test_one_wrong_setting_gives_one_error(changes, reason, line):
     assert_fault(reason, line)
 
 
-@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("image", "changes", "reason", "line"),
     [
@@ -175,7 +173,6 @@ def test_what_an_image_or_its_release_refuses(image, changes, reason, line):
     assert_fault(reason, line)
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("image", "changes"),
     [
@@ -286,7 +283,6 @@ def test_a_standalone_file_is_certainly_wrong_only_if_it_contradicts_itself():
     assert_fault("server-setting-missing", "process.roles", "warning")
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("changes", "reason", "line"),
     [
@@ -354,7 +350,6 @@ def test_an_anonymous_client_has_no_rights():
     assert_works()
 
 
-@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("changes", "reason", "line", "severity"),
     [
@@ -366,6 +361,7 @@ def test_an_anonymous_client_has_no_rights():
         ({VOTERS: "1@bus-1:9093,2@bus-2:9093,3@bus3:9093"}, "voter-unreachable", "bus3", "warning"),
     ],
 )
+@pytest.mark.slow
 def test_one_of_three_servers_differs(changes, reason, line, severity):
     common = SASL | {VOTERS: "1@bus-1:9093,2@bus-2:9093,3@bus-3:9093"}
     settings = {f"bus-{id_}": common | {"NODE_ID": id_, ADVERTISED: f"IN://bus-{id_}:29092"} for id_ in (1, 2, 3)}

@@ -24,7 +24,6 @@ pytestmark = pytest.mark.usefixtures("repository")
         ({"sourceConnector": "text"}, ["MOM816 note"]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_opposite_mirror(fields, expected):
     write({"one.yaml": mirror_maker("a", "b"), "two.yaml": mirror_maker("b", "a", **fields)})
     assert codes(check()) == expected
@@ -48,6 +47,7 @@ def test_connector_writes_to_the_cluster_of_its_worker(servers, expected):
     assert (codes(report), report.summary.brokers, report.summary.links) == (expected, 2, 1)
 
 
+@pytest.mark.slow
 def test_sites_with_the_same_resource_name_beside_a_third_mirror():
     write({f"site-{site}.yaml": mirror_maker(site, other, name="mirror") for site, other in ("ab", "ba")})
     write({"archive.yaml": mirror_maker("a", "c")})

@@ -149,6 +149,7 @@ def test_a_patch_of_a_topic_is_applied():
     assert topics_by_cluster() == {"bus": {"t": (2, 2)}}
 
 
+@pytest.mark.slow
 def test_an_unapplied_patch_of_a_topic_is_no_gap():
     patched(BUS, topic("t", replicas=9), mirror_maker("a", "b"), path="/metadata/name")
     assert codes(check()) == []

@@ -73,7 +73,6 @@ def known_topics():
         (f"{CREATE} --help", {}),
     ],
 )
-@pytest.mark.sampled(3)
 def test_commands(script, expected):
     write({"compose.yaml": compose(), "topics.sh": f"#!/bin/bash\n{script}\n"})
     assert known_topics() == expected
@@ -90,7 +89,6 @@ def test_commands(script, expected):
         "docker run --rm confluentinc/cp-kafka kafka-topics --zookeeper zk:2181",
     ],
 )
-@pytest.mark.sampled(3)
 def test_a_command_finds_its_cluster(start):
     write({"compose.yaml": compose(), "topics.sh": f"{start} --create --topic t --replication-factor 3\n"})
     assert [*topics_by_cluster().values()] == [{"t": (3, 1)}]

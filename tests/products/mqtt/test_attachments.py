@@ -59,7 +59,6 @@ def test_an_unknown_mount_point_is_a_gap(found):
         ("emqx", "t/#", "$delayed/5/t/a", INCOMPLETE),
     ],
 )
-@pytest.mark.sampled(3)
 def test_topics_that_the_broker_interprets(kind, source, target, expected, found):
     assert found(mosquitto() if kind == "mosquitto" else "node.cookie = a", source, target, kind) == expected
 

@@ -135,7 +135,6 @@ def test_an_overlap_with_an_unknown_version_is_reported_beyond_the_limit(second,
     ],
 )
 @pytest.mark.usefixtures("every_gap")
-@pytest.mark.sampled(3)
 def test_the_settings_of_the_remote_broker(name, text, expected, found):
     assert found({"edge.conf": BRIDGE, f"hub/{name}.conf": text}) == expected
 

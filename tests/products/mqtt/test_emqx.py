@@ -19,7 +19,7 @@ from tests.analysers.bridged.brute import matches
 from tests.products.judging import copies, relay_of_files
 from tests.products.memory_files import read_bytes
 from tests.products.told import codes, verdict
-from tests.support.budget import examples, one_in
+from tests.support.budget import examples
 
 
 def read(text: str, kind: str = "nanomq") -> Broker:
@@ -224,6 +224,7 @@ def star(version: int) -> dict[str, str]:
     } | {"hub.conf": HUB}
 
 
+@pytest.mark.slow
 def test_a_two_way_star_loops_even_with_no_local(tmp_path: Path) -> None:
     """With No Local, each edge still returns the messages of the other edge to the hub."""
     looping = verdict(star(4), tmp_path)
@@ -232,6 +233,7 @@ def test_a_two_way_star_loops_even_with_no_local(tmp_path: Path) -> None:
     assert [code for code, *_ in verdict(star(5), tmp_path)] == ["MOM801"]
 
 
+@pytest.mark.slow
 def test_a_two_way_edge_of_emqx_loops(tmp_path: Path) -> None:
     edge = (
         'bridges.mqtt.up {\n  server = "hub.example:1883"\n'
@@ -254,6 +256,7 @@ def test_different_mqtt_products_form_one_topology(tmp_path: Path) -> None:
     assert verdict(files, tmp_path) == [("MOM801", "nano.conf", 4)]
 
 
+@pytest.mark.slow
 def test_equivalent_files_give_the_same_findings(tmp_path: Path) -> None:
     expected = verdict(star(4), tmp_path)
     for change in (
@@ -267,6 +270,7 @@ def test_equivalent_files_give_the_same_findings(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("sign", ["#", "//"])
+@pytest.mark.slow
 def test_an_ignore_comment_suppresses_a_finding(sign: str, tmp_path: Path) -> None:
     east = star(4)["east.conf"]
     above = east.replace("  subscription", f"  {sign} momlint: ignore[MOM801]\n  subscription")
@@ -275,6 +279,7 @@ def test_an_ignore_comment_suppresses_a_finding(sign: str, tmp_path: Path) -> No
     assert verdict({**star(4), "east.conf": behind}, tmp_path) == []
 
 
+@pytest.mark.slow
 def test_import_gives_the_same_codes(tmp_path: Path) -> None:
     from momlint.cli.converting.importing import import_files
 
@@ -334,7 +339,7 @@ def _simulate(bridges: list[_Bridge], at: str, topic: str) -> tuple[str, dict[tu
     return "ends", dict(arrived)
 
 
-@pytest.mark.parametrize("seed", one_in(4, range(examples(250))))
+@pytest.mark.parametrize("seed", range(examples(250)))
 def test_copies_are_those_of_a_simulation(seed: int) -> None:
     rng = random.Random(f"nanomq {seed}")
     names = ["n1", "n2", "n3", "n4"][: rng.randint(2, 4)]

@@ -11,7 +11,7 @@ from collections import Counter
 import pytest
 
 import momlint
-from tests.support.budget import examples, one_in
+from tests.support.budget import examples
 from tests.support.repositories import codes, mosquitto, run, write
 
 LOOP, TWICE, INCOMPLETE, MAY_LOOP = ["MOM801 error"], ["MOM804 warning"], ["MOM816 note"], ["MOM816 warning"]
@@ -167,7 +167,6 @@ def test_other_templates_are_not_checked(target, found):
         ([rule("a", "a/#", "$delayed/5/${topic}")], INCOMPLETE),
     ],
 )
-@pytest.mark.sampled(3)
 def test_emqx_rules_that_republish(rules, expected, found):
     assert found({"emqx.conf": "".join(rules)}) == expected
 
@@ -185,7 +184,8 @@ def deliveries(rules, topic, path=()):
     return copies
 
 
-@pytest.mark.parametrize("seed", one_in(4, range(examples(200))))
+@pytest.mark.parametrize("seed", range(examples(200)))
+@pytest.mark.slow
 def test_random_rules_agree_with_a_simulation(seed, found):
     chance, topics = random.Random(seed), [f"{first}/{second}" for first in "abc" for second in "xy"]
     sources = ["a/#", "b/#", "c/#", "+/x", *topics]

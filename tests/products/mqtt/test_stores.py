@@ -65,7 +65,6 @@ def assert_only(found, start, words=""):
         ),
     ],
 )
-@pytest.mark.sampled(3)
 def test_mosquitto_backlog(settings, edge, start, words):
     assert_only(findings({"edge.conf": OPEN + settings + BRIDGE}, edge), start, words)
 

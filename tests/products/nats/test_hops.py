@@ -33,6 +33,7 @@ def reasons(files):
 
 
 @pytest.mark.parametrize("kind", ["cluster", "gateway", "leafnodes"])
+@pytest.mark.slow
 def test_a_working_link_meets_its_conditions_in_both_directions(kind):
     assert found(nats_project(nats_pair(kind, LOGIN, RIGHT))) == []
     assert handshake() == ["met"] * 3
@@ -46,6 +47,7 @@ def test_a_wrong_password_breaks_the_login(kind):
     assert handshake() == ["met", "met", "broken"]
 
 
+@pytest.mark.slow
 def test_a_cluster_of_flags_assumes_only_the_path_of_its_learnt_routes():
     command = f"--cluster {RIGHT}0.0.0.0:6222 --routes {RIGHT}hub:6222"
     services = {name: {"image": "nats:2.10-alpine", "command": command} for name in ("hub", "edge", "third")}
@@ -88,6 +90,7 @@ def in_kubernetes(configs, kind):
 
 @pytest.mark.parametrize(("url", "expected"), [(RIGHT, []), (WRONG, CERTAINLY_REFUSED)])
 @pytest.mark.parametrize("place", ["configs", "ConfigMap", "Secret"])
+@pytest.mark.slow
 def test_passwords_in_embedded_files_are_compared(place, url, expected):
     configs = nats_pair("leafnodes", LOGIN, url)
     assert found(in_compose_configs(configs) if place == "configs" else in_kubernetes(configs, place)) == expected
@@ -190,6 +193,7 @@ def seeded_cluster(third):
         ("", ["met", "assumed", "met"]),
     ],
 )
+@pytest.mark.slow
 def test_a_learnt_route_is_refused_only_if_both_directions_fail(third, expected):
     assert set(found(seeded_cluster(third))) == ({*CERTAINLY_REFUSED} if "broken" in expected else set())
     assert handshake("edge", "third") == expected

@@ -110,6 +110,7 @@ def checked(*arguments, **options):
 
 @pytest.mark.parametrize("form", [FORMS[0], *(pytest.param(form, marks=pytest.mark.slow) for form in FORMS[1:])])
 @pytest.mark.parametrize("name", TWINS)
+@pytest.mark.slow
 def test_a_fault_is_reported_and_its_twin_is_proved(name, form):
     expected, faulty, corrected = TWINS[name]
     report = checked(*faulty, form)
@@ -130,7 +131,7 @@ def test_a_fault_is_reported_and_its_twin_is_proved(name, form):
         ((HUB, scans("seen.>")), {"2.9.10": ["MOM805 warning"]}),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_finding_is_limited_to_the_versions_that_it_affects(setup, versions):
     assert {version: codes(checked(*setup, version=version)) for version in versions} == versions
 
@@ -160,6 +161,7 @@ def test_an_unlisted_setting_is_a_gap(form):
     assert (finding.code, "teleport" in finding.message) == ("MOM816", True)
 
 
+@pytest.mark.slow
 def test_a_transform_that_reorders_tokens_is_a_gap_only_where_it_matters():
     reordering = renaming("e.*.*", "e.{{wildcard(2)}}.{{wildcard(1)}}")
     assert codes(checked(HUB, [("hub", stream("A", "e.*.*", subject_transform=reordering))])) == []
@@ -191,7 +193,6 @@ OVERLAP = ["MOM813 error"]
         ("nats -s edge kv add B --mirror A", INCOMPLETE),
     ],
 )
-@pytest.mark.sampled(3)
 def test_commands(script, expected):
     first = "#!/bin/sh\nnats -s edge stream add A --subjects 'order.>' --defaults\n"
     write({**deployment(PAIR, []), "setup.sh": f"{first}{script}\n"})

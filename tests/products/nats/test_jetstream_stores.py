@@ -106,7 +106,6 @@ def test_servers_are_members_and_streams_are_stores(facts):
     assert main.subscriber_store.medium == "memory"
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize("form", FORMS)
 def test_every_form_states_replicas_storage_and_placement(facts, form):
     settings = {"num_replicas": 2, "storage": "memory", "placement": {"cluster": "main", "tags": ["SSD"]}}
@@ -132,7 +131,6 @@ COMMANDS = [
 ]
 
 
-@pytest.mark.sampled(8)
 @pytest.mark.parametrize(("lines", "expected"), COMMANDS)
 def test_commands_state_only_what_they_decide(facts, lines, expected):
     store = only_store(facts({**script(*lines), "s.json": json.dumps(stream("S", "s", num_replicas=3))}))
@@ -148,7 +146,6 @@ TAGS = [
 ]
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(("tags", "wanted", "version", "holders"), TAGS)
 def test_tags_select_the_holders(facts, tags, wanted, version, holders):
     files = orders(cluster(tags=tags), version=version, placement={"tags": wanted})
@@ -182,7 +179,6 @@ IMPOSSIBLE = [
 ]
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("servers", "settings", "code"), IMPOSSIBLE)
 def test_a_stream_that_fits_nowhere_gets_one_finding(servers, settings, code):
     write(orders(servers, **settings))
@@ -194,6 +190,7 @@ def test_a_single_server_ignores_the_placement_and_gets_no_finding():
     assert codes(check()) == []
 
 
+@pytest.mark.slow
 def test_a_route_to_an_outside_server_makes_the_size_unknown(facts):
     servers = cluster(["n1", "n2", "far.example"])
     del servers["far.example"]
@@ -232,7 +229,6 @@ FOLDERS = [
 ]
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("files", "path", "is_lasting"), FOLDERS)
 def test_the_data_folder(facts, files, path, is_lasting):
     (found,) = facts(files)
@@ -293,14 +289,12 @@ SERVER_NAMES = [
 ]
 
 
-@pytest.mark.sampled(7)
 @pytest.mark.parametrize(("kind", "config", "arguments", "changes"), SERVER_NAMES)
 def test_only_a_clustered_server_needs_a_stable_name(facts, kind, config, arguments, changes):
     (found,) = facts(workload(kind, config, arguments=arguments, replicas=1))
     assert (found.members[0].changing_name is not None) == changes
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("mount", "expected"), [("reloader", ["MOM837 warning"]), ("nats", [])])
 def test_a_claim_that_only_the_reloader_mounts(mount, expected):
     write(workload("StatefulSet", STORE, replicas=1, mount=mount))
@@ -334,15 +328,14 @@ FILE_STORES = [
 ]
 
 
-@pytest.mark.sampled(7)
 @pytest.mark.parametrize(("values", "path", "is_lasting"), FILE_STORES)
 def test_the_file_store_of_the_chart(facts, values, path, is_lasting):
     (found,) = facts({"nats-values.yaml": values})
     assert (found.members[0].data.path, found.members[0].data.is_lasting) == (path, is_lasting)
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("replicas", "at"), [(2, "n1"), (2, "n2"), (1, "n1"), (3, "n1"), (3, "n2")])
+@pytest.mark.slow
 def test_a_stream_needs_three_replicas_to_survive_one_server(replicas, at):
     report = required(orders(num_replicas=replicas), TOLERATE | TAKEOVER, at=at)
     assert codes(report) == ([] if replicas == 3 else ["MOM504 error"])

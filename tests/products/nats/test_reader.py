@@ -110,7 +110,6 @@ EXPORT = 'exports: [{stream: "t.>"}]'
         ("foo: bar\nport: 4222\n", [("MOM813", 1)]),
     ],
 )
-@pytest.mark.sampled(3)
 def test_refusals_match_the_server(text: str, expected: list[tuple[str, int]], tmp_path: Path) -> None:
     native = read(text)
     assert [(problem.code, problem.span.start.line) for problem in native.problems] == expected
@@ -150,7 +149,6 @@ def test_subjects() -> None:
     assert not collide("a.b", "a.c")
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "data",
     [
@@ -193,7 +191,6 @@ def test_nothing_raises(data: bytes) -> None:
         ('["a.b"]', [], {"a.b", "a.c", "b"}),
     ],
 )
-@pytest.mark.sampled(3)
 def test_deny_imports_can_also_block_exports(
     denied: str, subscribed: list[str], goes_up: set[str], tmp_path: Path
 ) -> None:

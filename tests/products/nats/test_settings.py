@@ -158,7 +158,7 @@ def jwt(issuer="O", **claims):
         ("{type: full}", jwt("A"), INCOMPLETE),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_operator_mode(resolver, user, expected):
     stream = {"type": "stream", "subject": ">", "account": "A"}
     accounts = f"S: {jwt()}\nA: {jwt(exports=[stream], signing_keys=['KEY'])}\nB: {jwt(imports=[stream])}"
@@ -175,6 +175,7 @@ def test_operator_mode(resolver, user, expected):
     assert "PLANTED" not in run("inspect", "--format", "json")[1] + run("check", "--engine", "graph")[1]
 
 
+@pytest.mark.slow
 def test_leaf_nodes_that_share_a_named_configuration():
     write({"hub.conf": HUB, "a.conf": f"server_name: edge\n{LEAF}", "b.conf": f"server_name: edge\n{LEAF}"})
     assert codes(check()) == []

@@ -45,7 +45,6 @@ def outcome(paths="."):
     return found
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("output", "expected"),
     [
@@ -209,7 +208,6 @@ MQTT = "server_name: core\njetstream {}\nmqtt { port: 1884 }\n"
         (MQTT, nats("in.>"), mqtt("out/a", "core", 4222), GAP),
     ],
 )
-@pytest.mark.sampled(3)
 def test_nats(config, source, target, expected):
     write({"core/nats.conf": config + "\n", "p.yaml": pipeline(source, target)})
     assert outcome() == expected
@@ -372,7 +370,7 @@ def test_pod():
     ],
     ids=["too-large", "malformed", "template", "embedded", "no-address"],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_other_pipelines_are_reported(text):
     write({"a/p.yaml": text})
     assert outcome() == outcome("a") == GAP
@@ -412,6 +410,7 @@ def test_delivery_in_a_manifest(processors, expected):
 
 
 @pytest.mark.parametrize(("topic", "expected"), [("in/a", [LOOP]), ("out", [])])
+@pytest.mark.slow
 def test_every_command_follows_a_pipeline(topic, expected):
     write({"p.yaml": pipeline(mqtt(["in/#"]), kafka(topic="a")), "q.yaml": pipeline(kafka(topics=["a"]), mqtt(topic))})
     assert [finding.code for finding in momlint.check(".").findings] == expected

@@ -60,7 +60,6 @@ AUTO_LINKS = {
 
 
 @pytest.mark.parametrize("case", AUTO_LINKS)
-@pytest.mark.sampled(3)
 def test_auto_links_to_external_brokers(case: str, tmp_path: Path) -> None:
     sections, expected = AUTO_LINKS[case]
     assert codes(check(tmp_path, {"hub.conf": HUB + sections})) == expected
@@ -123,7 +122,6 @@ CLIENTS = {
 
 
 @pytest.mark.parametrize("case", CLIENTS)
-@pytest.mark.sampled(3)
 def test_brokers_that_connect_to_a_router(case: str, tmp_path: Path) -> None:
     sections, shovels, expected = CLIENTS[case]
     files = {"hub/qdrouterd.conf": HUB + sections, "shop/definitions.json": rabbitmq(*shovels)}

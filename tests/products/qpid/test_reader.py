@@ -57,7 +57,6 @@ NETWORKS = {
 
 
 @pytest.mark.parametrize("case", NETWORKS)
-@pytest.mark.sampled(3)
 def test_network(case: str, tmp_path: Path) -> None:
     files, expected = NETWORKS[case]
     report = check(tmp_path, {f"{name}.conf": text for name, text in {"a": A, **files}.items()})
@@ -80,6 +79,7 @@ def test_wrong_port_cuts_a_router_off() -> None:
     assert found == {("MOM203", 1), ("MOM301", 1), ("MOM808", 14)}
 
 
+@pytest.mark.slow
 def test_compose_with_each_source_of_configuration_and_a_bridged_broker(tmp_path: Path) -> None:
     edge = [["router", {"mode": "edge"}], ["connector", {"host": "${UP}", "port": 45672, "role": "edge"}]]
     compose = f"""services:
@@ -100,6 +100,7 @@ def test_compose_with_each_source_of_configuration_and_a_bridged_broker(tmp_path
     assert compose.splitlines()[finding.span.start.line - 1].strip() == "host: b"
 
 
+@pytest.mark.slow
 def test_openshift_template_with_a_mesh(tmp_path: Path) -> None:
     def deployment(name: str, replicas: int, **variables: str) -> dict[str, object]:
         environment = [{"name": key, "value": value} for key, value in variables.items()]
@@ -184,6 +185,7 @@ def distances(graph: nx.Graph) -> dict[tuple[str, str], int]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
+@pytest.mark.exhaustive(3)
 def test_routes_and_cuts_agree_with_networkx(seed: int, tmp_path: Path) -> None:
     graph, files = random_network(seed)
     report = check(tmp_path, {"topology.yaml": manifest(graph, "failures: {tolerate: single-link}"), **files})

@@ -62,7 +62,6 @@ def reasons():
         ({"RABBITMQ_URL": "amqp://mq", "RABBITMQ_QUEUE": "billing"}, []),
     ],
 )
-@pytest.mark.sampled(9)
 def test_names_and_virtual_hosts(variables, expected):
     project({"RABBITMQ_URL": URL, **variables})
     assert reasons() == expected
@@ -94,7 +93,6 @@ def test_another_back_end_may_grant_more(queue_name):
         ({"configure": "^amq.topic$", "read": "^amq.topic$", "write": "^amq.topic$"}, None, None, ["amq.topic.#"]),
     ],
 )
-@pytest.mark.sampled(9)
 def test_topics(patterns, keys, readable, writable):
     restricted = [{"user": "packer", "vhost": "/", "exchange": "orders", "read": keys, "write": keys}] if keys else []
     project({"RABBITMQ_URL": URL}, permissions=[permission(**patterns)], topic_permissions=restricted)
@@ -145,7 +143,6 @@ def scaler(queue_name):
     ("bindings", "queue_name", "expected"),
     [(COMPLETE, "parcels", ["client-names-undeclared"]), (COMPLETE, "packing", []), (COMPLETE[:1], "parcels", [])],
 )
-@pytest.mark.sampled(9)
 def test_a_scaler_creates_no_queue(bindings, queue_name, expected):
     write({"k8s.yaml": yaml.safe_dump_all([*operator_objects(bindings), scaler(queue_name)])})
     assert reasons() == expected
@@ -174,6 +171,7 @@ def test_an_unknown_user_may_be_the_administrator_of_an_operator(others, expecte
     assert reasons() == expected
 
 
+@pytest.mark.slow
 def test_the_index_finds_what_a_search_finds():
     choose = random.Random(0)
     names = {"".join(choose.choices(["ab", "abc", "b.", "-c", "c", "|"], k=choose.randint(1, 4))) for _ in range(300)}

@@ -127,6 +127,7 @@ def test_static_shovels_forward_the_bound_keys(key, copies):
     )
 
 
+@pytest.mark.slow
 def test_mounted_static_shovels_and_ignore_comments():
     assert found({"rabbitmq.config": LOOPING, "compose.yaml": compose("rabbitmq", "rabbitmq.config")}) == {"MOM801"}
     lines = LOOPING.splitlines()
@@ -159,7 +160,6 @@ def test_truncated_erlang_is_reported():
     [("a", "b", set()), ("a", "c", {"MOM803"}), ("a", "bc", set()), ("b", "a", {"MOM803"})],
 )
 @pytest.mark.parametrize("section", ["queues", "subscriptions"])
-@pytest.mark.sampled(3)
 def test_federated_queue_delivery(section, producer, consumers, expected):
     manifest = {"momlint": 1, "brokers": {"r": {"config": "r.json"}}}
     if section == "queues":

@@ -76,7 +76,6 @@ def codes(found: list[Finding]) -> list[str]:
     return sorted(finding.code for finding in found)
 
 
-@pytest.mark.sampled(5)
 @pytest.mark.parametrize("nodes", [1, 2])
 @pytest.mark.parametrize(
     ("returning", "expected"),
@@ -89,16 +88,19 @@ def codes(found: list[Finding]) -> list[str]:
         (back(dest_protocol="amqp10", dest_uri="amqp://rabbit0", dest_address="/exchanges/orders/eu"), ["MOM801"]),
     ],
 )
+@pytest.mark.slow
 def test_a_round_trip(tmp_path: Path, returning: dict[str, object], expected: list[str], nodes: int) -> None:
     assert codes(findings(tmp_path, OUT, returning, nodes=nodes)) == expected
 
 
 @pytest.mark.parametrize(("key", "expected"), [("eu.again", ["MOM801"]), ("us.again", [])])
+@pytest.mark.slow
 def test_a_static_shovel(tmp_path: Path, key: str, expected: list[str]) -> None:
     assert codes(findings(tmp_path, OUT, static=STATIC % key)) == expected
 
 
 @pytest.mark.parametrize(("key", "expected"), [("eu.late", ["MOM801"]), ("us.late", [])])
+@pytest.mark.slow
 def test_a_loop_through_dead_lettering(tmp_path: Path, key: str, expected: list[str]) -> None:
     expiring = {"x-message-ttl": 10, "x-dead-letter-exchange": "orders", "x-dead-letter-routing-key": key}
     queues = [queue("outbox"), queue("inbox", **expiring), queue("other")]
@@ -107,6 +109,7 @@ def test_a_loop_through_dead_lettering(tmp_path: Path, key: str, expected: list[
 
 
 @pytest.mark.parametrize(("key", "expected"), [("eu.again", ["MOM801"]), ("us.again", [])])
+@pytest.mark.slow
 def test_a_loop_through_a_shovel_inside_rabbitmq(tmp_path: Path, key: str, expected: list[str]) -> None:
     inner = shovel("inner", src_uri="amqp://", src_queue="inbox", dest_uri="amqp://", dest_exchange="orders")
     inner["value"]["dest-exchange-key"] = key
@@ -114,6 +117,7 @@ def test_a_loop_through_a_shovel_inside_rabbitmq(tmp_path: Path, key: str, expec
 
 
 @pytest.mark.parametrize(("target", "expected"), [("jobs", ["MOM801"]), ("done", [])])
+@pytest.mark.slow
 def test_a_shovel_with_both_ends_at_artemis(tmp_path: Path, target: str, expected: list[str]) -> None:
     assert codes(findings(tmp_path, shovel("s", **at_artemis("src", "jobs"), **at_artemis("dest", target)))) == expected
 
@@ -130,21 +134,24 @@ def test_a_shovel_with_both_ends_at_artemis(tmp_path: Path, target: str, expecte
         shovel("s", **TAKE, **at_artemis("dest", "jobs", ["amqp://far.example", "amqp://jms"])),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_shovel_that_is_not_modelled_is_a_gap(tmp_path: Path, unmodelled: dict[str, object]) -> None:
     assert codes(findings(tmp_path, unmodelled)) == ["MOM816"]
 
 
+@pytest.mark.slow
 def test_artemis_does_not_serve_the_default_protocol_of_shovels(tmp_path: Path) -> None:
     out = shovel("s", **TAKE, dest_uri="amqp://jms", dest_queue="jobs")
     assert codes(findings(tmp_path, out)) == ["MOM808", "MOM816"]
 
 
+@pytest.mark.slow
 def test_a_fallback_uri_to_the_same_broker(tmp_path: Path) -> None:
     out = shovel("out", **TAKE, **at_artemis("dest", "jobs", ["amqp://jms", "amqp://user@jms:5672"]))
     assert codes(findings(tmp_path, out, back(dest_queue="outbox"))) == ["MOM801"]
 
 
+@pytest.mark.slow
 def test_shovels_that_share_a_queue(tmp_path: Path) -> None:
     other = shovel("other", **TAKE, dest_uri="amqp://far.example", dest_queue="jobs")
     assert codes(findings(tmp_path, OUT, other)) == ["MOM818"]
@@ -164,6 +171,7 @@ def test_a_declared_queue_may_travel_through_artemis(tmp_path: Path) -> None:
     assert codes(lint_files([str(tmp_path / "momlint.yaml")], Options()).findings) == ["MOM816"]
 
 
+@pytest.mark.slow
 def test_a_loop_through_an_mqtt_bridge(tmp_path: Path) -> None:
     bridge = (
         'connection c\naddress rabbit:1883\ntopic # in 0 "" down/\nconnection d\naddress rabbit:1883\ntopic up/# out\n'

@@ -39,13 +39,13 @@ def hashed(algorithm, password, stated=None):
     return {"name": "k7user", "password_hash": text, "hashing_algorithm": name, "tags": []}
 
 
+@pytest.mark.slow
 def test_a_complete_deployment_meets_every_condition():
     deploy()
     assert reasons() == []
     assert set(standings("edge", "hub").values()) == {"met"}
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("uri", "settings", "expected"),
     [
@@ -67,7 +67,6 @@ def test_listeners(uri, settings, expected):
     assert standing("connect") == expected
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("uri", "user", "expected"),
     [
@@ -91,7 +90,6 @@ def test_users_of_definitions(uri, user, expected):
     assert standing("login") == expected
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("uri", "settings", "hub", "expected"),
     [
@@ -111,7 +109,6 @@ def test_default_users_and_other_back_ends(uri, settings, hub, expected):
     assert standing("login") == expected
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("command", "expected"),
     [
@@ -124,6 +121,7 @@ def test_default_users_and_other_back_ends(uri, settings, hub, expected):
         ("""curl -X PUT http://hub:15672/api/users/k7late -d '{"password": "k7right", "tags": ""}'""", "met"),
     ],
 )
+@pytest.mark.slow
 def test_users_of_scripts(command, expected):
     deploy("amqp://k7late:k7right@hub")
     write({"users.sh": f"#!/bin/sh\n{command}\n"})
@@ -140,7 +138,6 @@ def test_a_refused_login_shows_no_secret(user, form):
     assert not any(secret in output for secret in ("k7", user.get("password_hash", "k7")))
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("edge", "expected"),
     [
@@ -166,7 +163,6 @@ def test_a_script_enables_a_plugin(plugin, expected):
     assert reasons() == expected
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("plugins", "tls", "expected"),
     [
@@ -191,7 +187,6 @@ def test_the_operator(plugins, tls, expected):
     assert reasons() == expected
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("image", "settings", "expected"),
     [
@@ -220,7 +215,6 @@ BINDING = {"vhost": "/", "source": "amq.topic", "destination": "q", "destination
 REFUSED = ["declaration-refused"]
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("sections", "expected"),
     [
@@ -247,7 +241,6 @@ def test_definitions_that_stop_the_node(sections, expected):
     assert reasons() == expected
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("plugin", "login", "expected"),
     [
@@ -267,6 +260,7 @@ def test_an_mqtt_bridge(plugin, login, expected):
     assert (found["connect"] == "broken", found["login"]) == expected
 
 
+@pytest.mark.slow
 def test_an_unfederated_exchange_leads_to_the_policy():
     exchanges = [{"vhost": "/", "name": name, "type": "topic", "durable": True} for name in ("sales", "refunds")]
     policy = {"vhost": "/", "name": "pull", "pattern": "^sales$", "definition": {"federation-upstream": "p"}}

@@ -21,6 +21,7 @@ BLOCKS = (40, 3)
 
 @pytest.mark.parametrize("block", range(BLOCKS[0] if ALL else BLOCKS[1]))
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_copies_match_the_simulation(block: int) -> None:
     rng = random.Random(f"rabbit {block}")
     seen: Counter[str] = Counter()

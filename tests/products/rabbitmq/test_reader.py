@@ -68,19 +68,21 @@ def ring(names: str, hops: int) -> dict[str, str]:
     }
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("hops", [1, 2, 3, 4])
+@pytest.mark.slow
 def test_rings_are_fine_and_so_are_meshes_of_one_hop(hops: int, tmp_path: Path) -> None:
     """A message never returns to a broker, and a ring has only one path to each broker."""
     assert reported(check(tmp_path, ring("abcd", hops))) == []
     assert reported(check(tmp_path, mesh("abcd", 1))) == []
 
 
+@pytest.mark.slow
 def test_hops_with_a_decimal_point_are_unknown_and_not_refused(tmp_path: Path) -> None:
     found = {(finding.code, finding.reason) for finding in check(tmp_path, mesh("ab", 2.0)).findings}
     assert found == {("MOM816", "key-not-evaluated")}
 
 
+@pytest.mark.slow
 def test_a_mesh_of_two_hops_is_reported_once(tmp_path: Path) -> None:
     files = mesh("abcd", 2)
     ((code, file, where),) = reported(check(tmp_path, files))
@@ -89,7 +91,7 @@ def test_a_mesh_of_two_hops_is_reported_once(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("limits", "arrives"), [((1, 2), True), ((2, 1), False), ((2, 2), True), ((3, 1), False)])
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_limits_count_from_the_publisher(limits: tuple[int, int], arrives: bool, tmp_path: Path) -> None:
     files = {
         "a.json": evt("a"),
@@ -105,6 +107,7 @@ def test_limits_count_from_the_publisher(limits: tuple[int, int], arrives: bool,
     )
 
 
+@pytest.mark.slow
 def test_a_mesh_without_queues_assumes_run_time_bindings(tmp_path: Path) -> None:
     files = {name: json.dumps({**json.loads(text), "bindings": []}) for name, text in mesh("abc", 2).items()}
     assert [code for code, _, _ in reported(check(tmp_path, files))] == ["MOM804"]
@@ -144,6 +147,7 @@ def test_two_upstreams_of_one_exchange_share_a_queue(tmp_path: Path) -> None:
     assert reported(check(tmp_path, {"a.json": evt("a"), "b.json": evt("b", *both)})) == []
 
 
+@pytest.mark.slow
 def test_an_upstream_is_in_the_virtual_host_of_the_same_name(tmp_path: Path) -> None:
     def cluster(name: str, *parameters: Definitions) -> str:
         return evt(
@@ -219,7 +223,7 @@ def moving(name: str, other: str, **more: object) -> str:
         ({"src_queue": "jobs", "dest_queue": "other"}, {"src_queue": "jobs", "dest_queue": "other"}, []),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_opposite_shovels(there: dict[str, str], back: dict[str, str], codes: list[str], tmp_path: Path) -> None:
     files = {"a.json": moving("a", "b", **there), "b.json": moving("b", "a", **back)}
     found = reported(check(tmp_path, files))
@@ -244,13 +248,14 @@ def over_amqp_1_0(source: str, target: str) -> dict[str, str]:
         (over_amqp_1_0("/topic/a.#", "/queue/jobs"), over_amqp_1_0("/queue/jobs", "/topic/b"), []),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_shovels_over_amqp_1_0(there: dict[str, str], back: dict[str, str], codes: list[str], tmp_path: Path) -> None:
     files = {"a.json": moving("a", "b", **there), "b.json": moving("b", "a", **back)}
     found = reported(check(tmp_path, files))
     assert found == [(code, "b.json", line(files["b.json"], "dest-uri")) for code in codes]
 
 
+@pytest.mark.slow
 def test_incomplete_amqp_1_0_addresses(tmp_path: Path) -> None:
     gone = {"src_queue": "jobs", "dest_protocol": "amqp10"}
     files = {"a.json": moving("a", "b", **gone), "b.json": evt("b", policies=[])}
@@ -260,6 +265,7 @@ def test_incomplete_amqp_1_0_addresses(tmp_path: Path) -> None:
     assert reported(check(tmp_path, files), notes=True) == [("MOM816", "a.json", where)]
 
 
+@pytest.mark.slow
 def test_a_shovel_without_a_key_receives_nothing(tmp_path: Path) -> None:
     """RabbitMQ 3.10.8 delivered nothing, because it binds with the queue's name. A fanout exchange needs no key."""
     files = {"a.json": moving("a", "b", src_exchange="evt", dest_exchange="evt"), "b.json": evt("b", policies=[])}
@@ -275,6 +281,7 @@ def test_a_shovel_that_a_third_cluster_runs(tmp_path: Path) -> None:
     assert "{id: c.s, from: a, to: b, unguarded: true" in _import(tmp_path, files)
 
 
+@pytest.mark.slow
 def test_parallel_federation_and_shovel(tmp_path: Path) -> None:
     more = shovel("s", src_uri="amqp://a.example", dest_uri="amqp://", src_queue="q", dest_exchange="evt")
     files = {"a.json": evt("a"), "b.json": evt("b", upstream("u", "amqp://a.example"), more)}
@@ -284,6 +291,7 @@ def test_parallel_federation_and_shovel(tmp_path: Path) -> None:
 # -- names -----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_two_clusters_with_the_same_name(tmp_path: Path) -> None:
     files = {"a.json": evt("hq"), "b.json": evt("hq", upstream("u", "amqp://c.example")), "c.json": evt("c")}
     # Equal names matter only if federation joins the clusters.
@@ -294,7 +302,7 @@ def test_two_clusters_with_the_same_name(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("version", "codes"), [("3.8.8", ["MOM803"]), ("3.8.9", []), ("4.0.1", []), ("", [])])
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_loop_prevention_depends_on_the_version(version: str, codes: list[str], tmp_path: Path) -> None:
     names = ["x", "y", "z"]
     text = definitions(
@@ -338,7 +346,6 @@ def test_loop_prevention_depends_on_the_version(version: str, codes: list[str], 
         ({"bindings": [binding("evt", "q", "plant/#")]}, "MOM806", '"plant/#"'),
     ],
 )
-@pytest.mark.sampled(3)
 def test_invalid_definitions_are_located(sections: dict[str, object], code: str, part: str, tmp_path: Path) -> None:
     text = evt("a", **sections)
     assert reported(check(tmp_path, {"a.json": text})) == [(code, "a.json", line(text, part))]
@@ -383,6 +390,7 @@ def test_a_federated_exchange_of_another_type(tmp_path: Path) -> None:
         assert f'topics: [{{filter: "{crossing}"}}]' in _import(tmp_path, given).replace(": evt.a.b}", ': "evt.a.b"}')
 
 
+@pytest.mark.slow
 def test_an_invalid_upstream_does_not_hide_the_others(tmp_path: Path) -> None:
     files = mesh("abc", 2)
     broken = json.loads(files["b.json"])
@@ -407,7 +415,6 @@ def test_an_unknown_key_is_reported_once(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("pattern", ["(a+)+$", "(a|a)*b", "^(", "(.*)*", r"(a)\1", "a*b*c*d*e*"])
-@pytest.mark.sampled(3)
 def test_unsupported_policy_patterns(pattern: str, tmp_path: Path) -> None:
     text = evt("a", upstream("u", "amqp://b.example"), policies=[policy({}, pattern)], exchanges=[exchange("a" * 200)])
     found = reported(check(tmp_path, {"a.json": text}), notes=True)
@@ -439,7 +446,6 @@ def lost(folder: Path, **sections: object) -> list[tuple[str, str]]:
         (TTL, {"x-dead-letter-routing-key": "done"}, None),
     ],
 )
-@pytest.mark.sampled(3)
 def test_cycles_of_dead_letters(
     retry: dict[str, object], keys: dict[str, object], told_at: str | None, tmp_path: Path
 ) -> None:
@@ -478,7 +484,6 @@ def test_a_cycle_by_policy_and_the_default_exchange(tmp_path: Path) -> None:
         ("headers", "", {}, False),
     ],
 )
-@pytest.mark.sampled(3)
 def test_dead_letters_that_match_no_binding(
     kind: str, key: str, dead: dict[str, object], is_lost: bool, tmp_path: Path
 ) -> None:
@@ -491,6 +496,7 @@ def test_dead_letters_that_match_no_binding(
     assert [code for code, _ in found] == (["MOM811"] if is_lost else [])
 
 
+@pytest.mark.slow
 def test_a_missing_or_unbound_dead_letter_exchange(tmp_path: Path) -> None:
     gone = queue("q", **{"x-dead-letter-exchange": "gone"})
     assert lost(tmp_path, exchanges=[exchange("e")], queues=[gone]) == [("MOM811", '"x-dead-letter-exchange": "gone"')]
@@ -570,6 +576,7 @@ WORDS = ["a", "b", "ab", "x"]
 EVERY_KEY = [key for length in range(1, 5) for key in itertools.product(WORDS, repeat=length)]
 
 
+@pytest.mark.slow
 def test_pattern_intersection() -> None:
     """Compare with regular expressions on every key of up to four words."""
     rng = random.Random("keys")

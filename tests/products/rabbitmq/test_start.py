@@ -33,6 +33,7 @@ def _in_empty_folder(tmp_path, monkeypatch):
         ("definitions.skip_if_unchanged = true\n", "broken"),
     ],
 )
+@pytest.mark.slow
 def test_settings(settings, expected):
     deploy(settings=LOAD + settings)
     assert standing("start") == expected
@@ -47,6 +48,7 @@ def test_settings(settings, expected):
         ("heartbeet = 30", "unknown-setting-refused"),
     ],
 )
+@pytest.mark.slow
 def test_a_refused_line(line, reason):
     deploy(settings=f"{LOAD}{line}\n")
     assert standing("start") != "met"

@@ -46,6 +46,7 @@ def codes():
     return sorted(finding.code for finding in report.findings)
 
 
+@pytest.mark.slow
 def test_each_type_has_its_copies():
     deploy(
         definitions(
@@ -80,7 +81,6 @@ def test_each_type_has_its_copies():
     assert "cannot change in place" in stores(cluster)["classic"].copies_setting.help(3)
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("settings", "vhost", "expected"),
     [
@@ -98,12 +98,12 @@ def test_each_type_has_its_copies():
         ),
     ],
 )
+@pytest.mark.slow
 def test_defaults(settings, vhost, expected):
     deploy(definitions(queue("q"), vhosts=[{"name": "/", **vhost}]), HINT + settings)
     assert shapes(clusters()["r1"])["q"] == expected
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("image", "sections", "copies", "holders"),
     [
@@ -127,12 +127,14 @@ def test_defaults(settings, vhost, expected):
         ("rabbitmq:4.1", {"policies": [policy({"ha-mode": "all"})]}, 1, None),
     ],
 )
+@pytest.mark.slow
 def test_mirroring(image, sections, copies, holders):
     deploy(definitions(queue("q"), **sections), image=image)
     (store,) = clusters()["r1"].stores
     assert (store.copies, store.needs, store.holders) == (copies, 1, holders)
 
 
+@pytest.mark.slow
 def test_a_size_above_the_members_is_reported_only_in_a_cluster():
     declared = definitions(queue("q", QUORUM | {GROUP_SIZE: 5}), queue("default", QUORUM))
     deploy(declared)
@@ -152,6 +154,7 @@ def test_a_node_that_is_listed_and_not_deployed_leaves_the_size_open():
 
 
 @pytest.mark.parametrize(("settings", "copies"), [("", 1), (HINT, 3)])
+@pytest.mark.slow
 def test_a_node_that_boots_alone_gives_its_queues_one_copy(settings, copies):
     write({"cluster/rabbitmq.conf": LOAD + settings, "cluster/definitions.json": definitions(queue("q", QUORUM))})
     joining = {name: service(name, environment={"CLUSTER_WITH": "r1"}) for name in NODES[1:]}
@@ -161,7 +164,6 @@ def test_a_node_that_boots_alone_gives_its_queues_one_copy(settings, copies):
     assert ("target_cluster_size_hint" in store.copies_setting.advice) == (copies == 1)
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("image", "handling", "expected"),
     [
@@ -181,7 +183,6 @@ def test_the_vote_of_the_nodes(image, handling, expected):
     assert (vote and (vote.noun, vote.copies, vote.needs, vote.holders)) == expected
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("fields", "is_lasting", "expected"),
     [
@@ -267,7 +268,6 @@ def test_replicas_are_members_only_with_peer_discovery(settings, expected):
     assert (names(cluster), cluster.is_size_known) == (expected, len(expected) == 3)
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("kind", "node_name", "is_lasting", "changes"),
     [
@@ -303,6 +303,7 @@ def shovel(uri, **settings):
 
 
 @pytest.mark.parametrize("hosts", [("r2",), ("r2", "r3"), NODES])
+@pytest.mark.slow
 def test_a_shovel_needs_its_queues_and_the_members_that_it_names(hosts):
     uris = [f"amqp://{host}" for host in hosts]
     deploy(definitions(queue("q", QUORUM)), edge=definitions(parameters=[shovel(uris)]))
@@ -313,6 +314,7 @@ def test_a_shovel_needs_its_queues_and_the_members_that_it_names(hosts):
 
 
 @pytest.mark.parametrize(("settings", "noun"), [({}, "classic queue"), ({"queue-type": "quorum"}, "quorum queue")])
+@pytest.mark.slow
 def test_a_federated_exchange_has_a_queue_at_its_upstream(settings, noun):
     upstream = parameter("federation-upstream", "up", {"uri": [f"amqp://{node}" for node in NODES], **settings})
     federating = policy({"federation-upstream": "up"}, r"^amq\.topic$", **{"apply-to": "exchanges"})
@@ -325,6 +327,7 @@ def test_a_federated_exchange_has_a_queue_at_its_upstream(settings, noun):
 
 
 @pytest.mark.parametrize(("topic", "expected"), [("amq.topic.delay", {"q", "delay"}), ("other.key", {"q"})])
+@pytest.mark.slow
 def test_a_delay_queue_counts_for_a_link_if_a_required_message_enters_it(topic, expected):
     delay = queue("delay", {"x-message-ttl": 9, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "q"})
     pulling = shovel([f"amqp://{node}" for node in NODES])
@@ -333,6 +336,7 @@ def test_a_delay_queue_counts_for_a_link_if_a_required_message_enters_it(topic, 
     assert linked(clusters(topology)["r1"]).keys() == expected
 
 
+@pytest.mark.slow
 def test_a_static_shovel_runs_only_on_the_nodes_that_configure_it():
     deploy(definitions(queue("q", QUORUM)), edge=definitions(queue("in")))
     source = '{source, [{protocol, amqp091}, {uris, ["amqp://"]}, {queue, <<"q">>}]}'
@@ -347,6 +351,7 @@ def test_a_static_shovel_runs_only_on_the_nodes_that_configure_it():
     assert linked(cluster)["push"] == ("static shovel", ("r2",), (f"{cluster.name}.push",))
 
 
+@pytest.mark.slow
 def test_ansible_hosts_are_members():
     files = {"rabbitmq.conf": LOAD + formation() + HINT, "definitions.json": definitions(queue("q", QUORUM))}
     tasks = [{"ansible.builtin.copy": {"src": name, "dest": f"/etc/rabbitmq/{name}"}} for name in files]
@@ -373,6 +378,7 @@ def test_a_cluster_outside_the_repository_has_no_size():
         ([f"amqp://{node}" for node in NODES], {"tolerate": {"brokers": 1}}, []),
     ],
 )
+@pytest.mark.slow
 def test_a_link_survives_the_members_that_it_does_not_need(uri, failures, expected):
     pulling = parameter("shovel", "pull", {"src-uri": uri, "src-queue": "q", "dest-uri": "amqp://"})
     deploy(definitions(queue("q", QUORUM)), edge=definitions(parameters=[pulling]))

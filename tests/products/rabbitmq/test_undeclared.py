@@ -52,7 +52,6 @@ def checked(files):
 
 @pytest.mark.parametrize("source", [operator, script, terraform, ansible])
 @pytest.mark.parametrize(("ends", "name"), [(("media", "thumbnails"), "media"), (("orders", "archive"), "archive")])
-@pytest.mark.sampled(9)
 def test_an_undeclared_end_among_complete_bindings(source, ends, name):
     report = checked(source([*COMPLETE, ends]))
     assert [(finding.reason, finding.data["broker"]) for finding in report.findings] == [("others-declared", name)]
@@ -68,7 +67,6 @@ def test_an_undeclared_end_among_complete_bindings(source, ends, name):
         ([("media", "thumbnails")], "Nothing to prove"),
     ],
 )
-@pytest.mark.sampled(9)
 def test_an_assumed_end_is_named_and_not_proved(bindings, expected):
     report = checked(operator(bindings))
     assert codes(report) == []
@@ -114,7 +112,6 @@ def test_definitions_report_an_undeclared_end_once():
     ("cluster", "reasons"),
     [("", ["cluster-reference-missing"]), ("hutch", []), ("hucth", ["cluster-misspelt"]), ("burrow", [])],
 )
-@pytest.mark.sampled(5)
 def test_cluster_reference(file, cluster, reasons):
     objects = {"k8s.yaml": operator_objects(COMPLETE)}
     objects.setdefault(file, []).append(member("Queue", "mail", cluster, name="mail"))

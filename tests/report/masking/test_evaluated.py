@@ -24,7 +24,7 @@ from tests.support.repositories import write
 
 
 @pytest.mark.parametrize("name", INPUTS)
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_no_excerpt_shows_an_evaluated_password(name, tmp_path: Path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
     write(INPUTS[name])

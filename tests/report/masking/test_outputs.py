@@ -51,7 +51,7 @@ def test_every_product_has_a_deployment() -> None:
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_no_format_shows_the_password(run: Run, product: str) -> None:
     write(deployment(product))
     outputs = {name: run("check", ".", "--format", name) for name in FORMATS}
@@ -93,6 +93,7 @@ def test_a_password_that_breaks_the_syntax_is_masked(run: Run, product: str, cha
 
 
 @pytest.mark.parametrize("product", ["mosquitto", "nats"])
+@pytest.mark.slow
 def test_a_baseline_has_no_password_and_still_matches(run: Run, product: str) -> None:
     write(deployment(product, " ".join(HALVES)))
     assert run("check", ".", "--format", "concise")

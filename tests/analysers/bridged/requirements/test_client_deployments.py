@@ -186,6 +186,7 @@ def write_mirrored_kafka(group: str = "live") -> None:
 MIRRORED = "orders: {publishers: [{client: shop}], subscribers: [{client: books}], arrives_as: eu.orders, never: [%s]}"
 
 
+@pytest.mark.slow
 def test_a_mirror_connects_two_kafka_clients() -> None:
     write_mirrored_kafka()
     require(MIRRORED % "{client: ads}")
@@ -241,6 +242,7 @@ def write_rabbitmq(read: str = "^billing$", **more: list[dict[str, object]]) -> 
 QUEUED = '"orders.%s.#": {publishers: [{client: shop}], subscribers: [{client: books}], never: [{client: ads}]}'
 
 
+@pytest.mark.slow
 def test_a_rabbitmq_subscriber_reads_the_queue_that_it_names() -> None:
     write_rabbitmq()
     require(QUEUED % "new")

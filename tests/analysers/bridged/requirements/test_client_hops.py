@@ -87,6 +87,7 @@ def compare(check: Check, seeds: Sequence[int], engine: str) -> Counter[State]:
     return states
 
 
+@pytest.mark.slow
 def test_some_random_requirements_agree_with_the_oracle(check: Check) -> None:
     compare(check, range(25), "graph")
 

@@ -84,6 +84,7 @@ def test_a_scenario_that_leaves_no_route_is_no_proof(text: str, failed: str) -> 
 
 
 @pytest.mark.parametrize("kind", REQUIREMENTS)
+@pytest.mark.slow
 def test_a_moved_subscriber_is_required_unless_the_route_is_cut_anyway(kind: str) -> None:
     text = BRIDGED + REQUIREMENTS[kind] + "failures: {takeover: {hub: spare}, colours: {down: [%s]}}"
     assert faults(check(text % "hub")) == ["MOM803"]
@@ -96,6 +97,7 @@ def test_a_moved_publisher_is_required(kind: str) -> None:
     assert faults(check(text)) == ["MOM803"]
 
 
+@pytest.mark.slow
 def test_takeover_makes_no_other_route_to_its_target_required() -> None:
     text = BRIDGED.replace("to: hub}", "to: hub}, {from: hub, to: spare}")
     text += (

@@ -99,6 +99,7 @@ def test_a_filter_that_reaches_the_broker_only_after_a_failover() -> None:
 @pytest.mark.parametrize(
     "arguments", [["."], ["needs.yml"], ["--changed", "needs.yml"], ["--changed", "deploy/hub.conf"]]
 )
+@pytest.mark.slow
 def test_a_file_without_the_momlint_key_is_checked_with_a_warning(
     arguments: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -78,6 +78,7 @@ def test_one_setting_can_break_several_durable_entries(most_findings: int, monke
 
 
 @pytest.mark.parametrize("suffix", ["", "/#"], ids=["plain", "filters"])
+@pytest.mark.slow
 def test_entries_are_decided_after_the_last_finding_about_tolerate(
     suffix: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -114,6 +115,7 @@ def test_a_check_that_ends_early_leaves_the_entry_undecided(
     assert records(text)[key].undecided
 
 
+@pytest.mark.slow
 def test_the_routed_records_name_the_rule_of_each_fault() -> None:
     text = f"""{ROUTED}topics:
   near: {{publishers: [a], subscribers: [b]}}
@@ -136,7 +138,6 @@ def test_a_routed_entry_is_unchecked_without_the_rule_that_it_needs() -> None:
 
 @pytest.mark.parametrize("seed", range(12))
 @pytest.mark.parametrize("protocol", ["relay", "shortest-path"])
-@pytest.mark.sampled(3)
 def test_the_exempt_routes_of_tolerate_equal_an_enumeration(protocol: str, seed: int) -> None:
     rng, names = random.Random(seed), [*"abcd"]
     groups = {name: rng.sample(names, 2) for name in ("g", "h")}

@@ -60,6 +60,7 @@ def split(seed: int) -> Deployment:
 
 
 @pytest.mark.parametrize("seed", range(120 if ALL else 6))
+@pytest.mark.exhaustive(3)
 def test_both_engines_agree_with_the_walker(seed: int, tmp_path: Path) -> None:
     deployment = split(seed)
     expected = expected_of(deployment)

@@ -109,6 +109,7 @@ def cuts(file: Path, engine: str | None = None) -> list[tuple[str, list[str]]]:
     return [(finding["code"], finding.get("witness", {}).get("cut", [])) for finding in findings(file, engine)]
 
 
+@pytest.mark.slow
 def test_a_proof_says_that_the_solver_alone_decided_the_failures(tmp_path: Path) -> None:
     verdict = verdict_text(momlint.check(chain(tmp_path, 3)))
     assert verdict.startswith("Proved")
@@ -116,6 +117,7 @@ def test_a_proof_says_that_the_solver_alone_decided_the_failures(tmp_path: Path)
     assert "Not cross-checked: the tolerated failures" in verdict
 
 
+@pytest.mark.slow
 def test_the_witness_is_the_first_of_the_smallest(tmp_path: Path) -> None:
     assert cuts(chain(tmp_path, 4)) == [("MOM502", ["n1", "n2", "n3", "n4"])]
     assert cuts(chain(tmp_path, 4, n12=("n11", "n10"), n9=("n8", "n6"))) == [("MOM502", ["n6", "n8"])]

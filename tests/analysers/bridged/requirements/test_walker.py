@@ -51,6 +51,7 @@ def test_the_walker_finds_the_faults_of_a_failover() -> None:
     )
 
 
+@pytest.mark.slow
 def test_the_comparison_notices_missing_and_false_findings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert not disagreements(FAILOVER, expected_of(FAILOVER), tmp_path, "graph")
     plain = replace(FAILOVER, colours={"hub-down": (), "cut": ("up",)})
@@ -63,7 +64,8 @@ def test_the_comparison_notices_missing_and_false_findings(tmp_path: Path, monke
 @pytest.mark.parametrize(
     "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS]
 )
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
+@pytest.mark.slow
 def test_the_report_agrees_with_the_walker(seed: int, tmp_path: Path) -> None:
     deployment, expected = generated(seed)
     assert not disagreements(deployment, expected, tmp_path, "graph" if seed % WITH_SOLVER else None)
@@ -71,10 +73,12 @@ def test_the_report_agrees_with_the_walker(seed: int, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [640, 992, 1237, 1344])
+@pytest.mark.exhaustive(3)
 def test_a_loop_that_remaps_its_topic_leaves_nothing_undecided(seed: int, tmp_path: Path) -> None:
     assert not disagreements(*generated(seed), tmp_path, None)
 
 
+@pytest.mark.slow
 def test_a_standby_move_can_lead_a_publication_into_an_existing_cycle(tmp_path: Path) -> None:
     deployment, expected = generated(779)
     assert expected.stages["MOM801"] == "standby"

@@ -125,6 +125,7 @@ def test_changed_tables(seed: int) -> None:
 @pytest.mark.slow
 @settings(max_examples=MANY_SEEDS, deadline=None)
 @given(SEEDS)
+@pytest.mark.exhaustive
 def test_changed_tables_with_many_seeds(seed: int) -> None:
     check_other_tables(seed)
 
@@ -174,6 +175,7 @@ def test_changed_numbers(seed: int, other: int, times: int) -> None:
 @pytest.mark.slow
 @settings(max_examples=MANY_SEEDS, deadline=None)
 @given(SEEDS, SEEDS, st.integers(1, 3))
+@pytest.mark.exhaustive
 def test_changed_numbers_with_many_seeds(seed: int, other: int, times: int) -> None:
     check_changed_numbers(seed, other, times)
 
@@ -264,6 +266,7 @@ def test_costs_beyond_int64() -> None:
     assert not accepts(model.topology(), data)
 
 
+@pytest.mark.slow
 def test_a_loop_has_no_potentials() -> None:
     """For the loop 0 → 1 → 0, the equations D(0) = 1 + D(1) and D(1) = 1 + D(0) have no solution."""
     links = [(0, 1, "1", False), (1, 2, "1", False), (0, 2, "1", False)]
@@ -319,6 +322,7 @@ def test_static_route_withdrawal(down: tuple[set[int], set[int]], row: int, pric
     ]
 
 
+@pytest.mark.slow
 def test_unexpected_potentials_are_refused() -> None:
     """Distances may differ from the base only after a failure, and path costs only in states that use them."""
     healed = Model(3, [(0, 1, "1", False), (1, 2, "1", False), (0, 2, "1", False)], [(set(), set()), ({0}, set())])
@@ -340,6 +344,7 @@ def test_unexpected_potentials_are_refused() -> None:
         assert not accepts(model.topology(), data), (part, state)
 
 
+@pytest.mark.slow
 def test_every_claim_is_required() -> None:
     model = Model(2, [(0, 1, "1", False)], tolerate=(1, 0, 0))
     whole = made(model)

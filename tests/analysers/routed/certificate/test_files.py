@@ -35,6 +35,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 # -- writing and accepting ---------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_written_and_accepted(folder: Path, run: Run) -> None:
     assert run("check", "-q", "--certificate", "proof.cert", "triangle.yaml").code == 0
     done = run("verify", "proof.cert")
@@ -55,6 +56,7 @@ def test_written_and_accepted(folder: Path, run: Run) -> None:
     assert seal == sealed([head, record]).splitlines()[-1]
 
 
+@pytest.mark.slow
 def test_paths_are_relative_to_the_certificate(folder: Path, run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     (folder / "estates" / "topics").mkdir(parents=True)
     (folder / "proofs").mkdir()
@@ -87,6 +89,7 @@ def test_paths_are_relative_to_the_certificate(folder: Path, run: Run, monkeypat
 
 
 @pytest.mark.parametrize("ending", ["csv", "parquet"])
+@pytest.mark.slow
 def test_tables_in_a_file(folder: Path, run: Run, ending: str) -> None:
     topology = PLANNED.partition("failures:")[0] + "failures: {tolerate: single-link}\n"
     (folder / "topology.yaml").write_text(topology)
@@ -115,6 +118,7 @@ def test_many_topologies_and_many_processes(folder: Path, run: Run) -> None:
     assert "two.yaml: `second`" in done.out
 
 
+@pytest.mark.slow
 def test_disconnected_pairs_are_reported(folder: Path, run: Run) -> None:
     line = "momlint: 1\nname: line\nbrokers: {1: , 2: , 3: }\nlinks: [{between: [1, 2]}, {between: [2, 3]}]\n"
     (folder / "line.yaml").write_text(line + "failures: {colours: {1: [], 2: [1--2], 3: [2]}}\n")
@@ -134,6 +138,7 @@ def test_static_routes_with_a_detour(folder: Path, run: Run) -> None:
 # -- not writing -------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_no_certificate_of_a_run_with_errors(folder: Path, run: Run) -> None:
     (folder / "bad.yaml").write_text(BLACK_HOLE)
     done = run("check", "-q", "--certificate", "proof.cert", "triangle.yaml", "bad.yaml")
@@ -231,7 +236,7 @@ def test_a_changed_topology_is_refused(folder: Path, run: Run) -> None:
         ("subscribers: [2, 3]", "subscribers: [2, 9]", "the topology has errors in `topics`"),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_changed_route_is_refused(folder: Path, run: Run, old: str, new: str, why: str) -> None:
     path = proof(folder, run)
     other = PLANNED.replace(old, new, 1)
@@ -244,6 +249,7 @@ def test_a_changed_route_is_refused(folder: Path, run: Run, old: str, new: str, 
     refused(run, why)
 
 
+@pytest.mark.slow
 def test_invalid_source_files_are_refused(folder: Path, run: Run) -> None:
     path = proof(folder, run)
     os.mkfifo(folder / "pipe")
@@ -256,6 +262,7 @@ def test_invalid_source_files_are_refused(folder: Path, run: Run) -> None:
         refused(run, "there is no file")
 
 
+@pytest.mark.slow
 def test_other_documents(folder: Path, run: Run) -> None:
     path = proof(folder, run)
     for document in (1, -1, 10**30):
@@ -266,6 +273,7 @@ def test_other_documents(folder: Path, run: Run) -> None:
         refused(run, "does not name its topology")
 
 
+@pytest.mark.slow
 def test_a_truncated_certificate_is_refused(folder: Path, run: Run) -> None:
     path = proof(folder, run)
     whole = path.read_bytes()

@@ -18,6 +18,7 @@ FOLDER = CHECKOUT / "momlint" / "analysers" / "routed" / "certificate"
 CHECKER = ("form", "given", "verify")
 
 
+@pytest.mark.slow
 def test_the_checker_loads_few_modules() -> None:
     """In a fresh interpreter, the checker loads only its own modules and numpy."""
     code = """
@@ -49,6 +50,7 @@ print(sorted({name.partition(".")[0] for name in loaded} - set(sys.stdlib_module
     assert [name for name in ast.literal_eval(others) if not name.startswith("_")] == []
 
 
+@pytest.mark.slow
 def test_the_checker_imports_only_allowed_modules() -> None:
     """Imports inside functions count. Type-checking imports do not."""
     for name in CHECKER:

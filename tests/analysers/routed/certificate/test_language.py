@@ -155,8 +155,8 @@ CASES = {
 }
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.slow
 def test_each_routing_feature(folder: Path, run: Run, name: str) -> None:
     case = CASES[name]
     topology, proof = folder / "square.yaml", folder / "proof.cert"
@@ -196,6 +196,7 @@ def test_tolerated_failures_together_with_colours(folder: Path, run: Run) -> Non
     )
 
 
+@pytest.mark.slow
 def test_tolerated_failures_without_recovery_routes(folder: Path, run: Run) -> None:
     """Broker failures are tolerated but have no colour, so ``verify`` reports that they are not covered."""
     (folder / "triangle.yaml").write_text(PLANNED.replace("tolerate: single-link", "tolerate: {links: 1, brokers: 1}"))

@@ -104,6 +104,7 @@ def test_every_altered_row_is_refused(seed: int, n: int) -> None:
         assert not accepted(other, data), (what, row)
 
 
+@pytest.mark.slow
 def test_certificate_size_follows_the_changed_routes() -> None:
     """A failure changes many routes in a ring and very few in a full mesh. The certificate's size reflects that."""
 
@@ -132,6 +133,7 @@ def test_certificate_size_follows_the_changed_routes() -> None:
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the peak memory comes from /proc")
+@pytest.mark.exhaustive
 def test_769_colours(tmp_path: Path) -> None:
     """384 brokers, 768 links: 113 million entries, a certificate of less than 2 MB, verified within 800 MB."""
     graph = nx.random_regular_graph(4, 384, seed=7)

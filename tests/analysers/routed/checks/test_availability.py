@@ -27,7 +27,6 @@ def chance_of(reference: Reference, colour: int) -> Fraction:
     return chance
 
 
-@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("seed", "every"), [*((seed, False) for seed in range(200)), *((s, True) for s in range(25))])
 def test_availability_matches_enumeration(seed: int, every: bool) -> None:
     """If colours cover `every` failure, both bounds equal the exact availability."""
@@ -80,6 +79,7 @@ def test_weights_match_direct_multiplication(available: list[float | None], data
         assert part.probability(weight) == (chance if state not in some[:place] else 0)
 
 
+@pytest.mark.slow
 def test_probabilities_stay_exact_with_many_elements() -> None:
     """Floating-point arithmetic would give only about 13 correct digits here."""
     found = weights([0.999999] * 2000, [[], *([index] for index in range(2000))])

@@ -11,7 +11,6 @@ from momlint.analysers.routed.checks.find_bad_takeover import find
 from momlint.analysers.routed.overlay.latency import placed
 from momlint.findings import Draft
 from tests.analysers.routed.checks.timed_topologies import Reference, context_of, random_text
-from tests.support.budget import one_in
 
 
 def expected(text: str) -> tuple[set[tuple[str, str]], dict[str, tuple[int, tuple[str, ...]]]]:
@@ -82,7 +81,8 @@ def reported(drafts: list[Draft]) -> tuple[set[tuple[str, str]], dict[str, tuple
     return kinds, lost
 
 
-@pytest.mark.parametrize("seed", one_in(5, range(400)))
+@pytest.mark.parametrize("seed", range(400))
+@pytest.mark.exhaustive(3)
 def test_failover_findings_match_brute_force(seed: int) -> None:
     text = random_text(seed)
     assert reported(list(find(context_of(text)))) == expected(text)
@@ -136,7 +136,6 @@ def test_clients_follow_a_failure_that_moves_from_1_to_3() -> None:
 
 
 @pytest.mark.parametrize("seed", range(60))
-@pytest.mark.sampled(3)
 def test_clients_return_when_their_broker_recovers(seed: int) -> None:
     """Clients return to a recovered broker for every sequence of two colours."""
     context = context_of(random_text(seed))
@@ -160,6 +159,7 @@ def test_failover_is_not_transitive() -> None:
     assert places(text, 0) == [0, 3, 3]
 
 
+@pytest.mark.slow
 def test_temporal_model_agrees_on_client_placement() -> None:
     """One step after a failure, `momlint.analysers.routed.specs` puts clients on the same brokers as `placed`."""
     from momlint.analysers.routed.specs.takeover import Takeover

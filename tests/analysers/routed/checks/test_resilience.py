@@ -255,6 +255,7 @@ def rings(number: int) -> Topology:
 
 
 @pytest.mark.parametrize("engine", ["graph", "smt", "auto"])
+@pytest.mark.slow
 def test_all_topics_are_found_however_many_sets_cut_them(engine: str) -> None:
     """Each of twelve topics is disconnected by a different pair of links."""
     (found,) = check(written(rings(12), (2, 0, 0)), engine, ("MOM502", "MOM9"))

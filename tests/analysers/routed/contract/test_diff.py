@@ -152,6 +152,7 @@ def test_diff_matches_the_oracle(block: int) -> None:
     assert len(kinds) > 1
 
 
+@pytest.mark.slow
 def test_identical_topologies_have_no_changes() -> None:
     rng = random.Random("diff nothing")
     for _ in range(BATCH_SIZE):

@@ -182,7 +182,6 @@ def test_keywords_as_names(logic: Logic, content: str, means: str) -> None:
         ("ltl", "S = 1 S"),
     ],
 )
-@pytest.mark.sampled(3)
 def test_invalid_formulas_are_rejected(logic: Logic, content: str) -> None:
     assert parse_both(content, logic) is None
 

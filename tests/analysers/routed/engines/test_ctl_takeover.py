@@ -251,7 +251,6 @@ RETURNED = "publisher1.pub_bro1 & subscriber1.sub_bro1 & !publisher1.pub_bro2 & 
 CONTRADICTION = "!publisher1.pub_bro1 & !subscriber1.sub_bro1 & publisher1.pub_bro1 & subscriber1.sub_bro2"
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("content", "expected"),
     [
@@ -280,6 +279,7 @@ CONTRADICTION = "!publisher1.pub_bro1 & !subscriber1.sub_bro1 & publisher1.pub_b
         pytest.param(f"G (Y !broker1.state & broker1.state) -> X !({RETURNED})", True, id="vacuous return"),
     ],
 )
+@pytest.mark.slow
 def test_three_brokers(content: str, expected: bool) -> None:
     """The built-in checker and NuSMV agree on a failover ring of three brokers."""
     answer = decide_spec(OVERLAY, RING, content, "ltl")

@@ -126,6 +126,7 @@ def test_at_most_two_of_forty() -> None:
         assert engine.smallest(topology.overlay, topology.elements, Tolerate(2)) == Smallest((0, 20))
 
 
+@pytest.mark.slow
 def test_a_failure_of_four_links_is_not_enumerated() -> None:
     """There are eight million ways to fail 4 of 120 links. Disconnecting this 5-regular network takes 5."""
     graph = nx.random_regular_graph(5, 48, seed=7)
@@ -140,6 +141,7 @@ def test_a_failure_of_four_links_is_not_enumerated() -> None:
     assert not nx.is_connected(rest)
 
 
+@pytest.mark.slow
 def test_oversized_search_is_undecided() -> None:
     graph = nx.random_regular_graph(6, 60, seed=1)
     topology = Topology(60, [L(a, b) for a, b in graph.edges], every(60))

@@ -186,6 +186,7 @@ def test_trivial_networks_and_queries(n, kind):
         assert isinstance(graph.decide(overlay, none), QueryProved)
 
 
+@pytest.mark.slow
 def test_larger_tables_against_networkx():
     """With 120 brokers and some wrong routes, exactly the ancestors of a destination reach it."""
     rng = random.Random(11)

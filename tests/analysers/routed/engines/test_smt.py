@@ -513,6 +513,7 @@ class TestExpectedSeconds:
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
 @pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
+@pytest.mark.slow
 def test_a_forked_child_has_a_context_of_its_own() -> None:
     overlay = triangle(c1_d0_l2=1)
     asked = question("arrive", overlay)
@@ -530,6 +531,7 @@ def _in_a_child(overlay: Overlay, asked: RoutingQuery) -> tuple[list[int], int]:
     return failing, len({id(inherited[1]), id(with_z3.context())})
 
 
+@pytest.mark.slow
 def test_importing_the_engine_imports_no_solver() -> None:
     code = (
         "import sys, momlint.analysers.routed.smt as smt; smt.SmtEngine(); "

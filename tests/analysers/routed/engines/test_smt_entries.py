@@ -199,6 +199,7 @@ def test_other_solvers_on_many_colours(solver: str) -> None:
         assert keys(SmtEngine(solver=solver).decide(overlay, asked)) == Oracle(overlay).failing(asked), seed
 
 
+@pytest.mark.slow
 def test_long_ring_with_many_deltas() -> None:
     """In a long ring, each link failure reverses the routes of a whole segment."""
     n = 40

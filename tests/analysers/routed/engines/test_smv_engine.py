@@ -65,6 +65,7 @@ def test_a_part_of_the_pairs_and_colours(case: Case) -> None:
     assert isinstance(verdict, QueryProved | Refuted)
 
 
+@pytest.mark.slow
 def test_single_broker_and_empty_query() -> None:
     engine = SmvEngine(nusmv())
     alone = make_overlay(1, [])
@@ -112,6 +113,7 @@ def test_reading_a_path() -> None:
     assert read_walk(NusmvTrace(states(0, 1, 1), 1)) == (2, 0, 5, (0, 1))
 
 
+@pytest.mark.slow
 def test_only_the_queried_pair_is_reported() -> None:
     overlay = make_overlay(3, [(0, 1), (1, 2)], {(2, 0): 1})
     asked = RoutingQuery("arrive", np.array([0], np.int32), np.array([2], np.int32), np.array([0], np.int32))

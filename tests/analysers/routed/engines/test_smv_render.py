@@ -78,9 +78,9 @@ def test_all_model_variants_agree(case: Case, seed: int) -> None:
         )
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("literal", [False, True])
 @pytest.mark.parametrize("colours", [1, 2])
+@pytest.mark.slow
 def test_one_broker(literal: bool, colours: int) -> None:
     """NuSMV makes a constant of a variable with one value, and refuses assignments to it."""
     overlay = make_overlay(1, [], colours=[F()] * colours, pairs=[(0, 0)])
@@ -149,6 +149,7 @@ def test_literal_model_has_a_size_limit() -> None:
         render_overlay(overlay, names, literal=True)
 
 
+@pytest.mark.slow
 def test_own_specifications() -> None:
     overlay, names = chain(
         SpecVocabulary(("1", "2", "3"), topics=(TopicEnds("t", (0,), (2,)),), takeover={0: FailoverTargets.shared(1)})
@@ -169,6 +170,7 @@ def test_own_specifications() -> None:
     assert run(nusmv(), takeover)[-1].holds
 
 
+@pytest.mark.slow
 def test_loop_is_distinguished_from_arrival() -> None:
     """Source and destination on one broker, and a message that stops: neither is a loop."""
     overlay = make_overlay(3, [(0, 1), (1, 2)], {(2, 0): 1}, pairs=[(0, 0), (0, 2)])

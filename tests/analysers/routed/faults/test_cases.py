@@ -106,6 +106,7 @@ def test_trace_works_with_empty_colours(run: Run) -> None:
     assert ran.out.endswith("looped: the message returns to a\n")
 
 
+@pytest.mark.slow
 def test_availability_applies_hop_budgets_after_failover(run: Run) -> None:
     """Broker a is up 90% of the time. After failover to b, its client needs two hops, but only one is allowed."""
     ran = run("check", case("hop-budget-of-moved-clients"), "--report", "availability")

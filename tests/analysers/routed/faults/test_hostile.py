@@ -128,13 +128,13 @@ def test_names_cannot_inject_commands_on_stderr(tmp_path: Path) -> None:
     ids=lambda arguments: " ".join(arguments[:1] + arguments[2:])[:20].split("\n")[0],
 )
 @pytest.mark.slow
-def test_names_cannot_inject_commands_on_stdout(arguments: list[str]) -> None:
+def test_names_cannot_inject_commands_on_stdout(arguments: list[str], run) -> None:
     file = str(FOLDER / "commands-in-names.mom.yaml")
-    ran = momlint(*(file if word == "{}" else word for word in arguments))
-    assert ran.returncode in (0, 1, 2)
-    assert "internal error" not in ran.stderr
-    assert ran.stdout + ran.stderr
-    assert injected_lines(ran.stdout + ran.stderr) == []
+    ran = run(*(file if word == "{}" else word for word in arguments))
+    assert ran.code in (0, 1, 2)
+    assert "internal error" not in ran.err
+    assert ran.out + ran.err
+    assert injected_lines(ran.out + ran.err) == []
 
 
 @pytest.mark.slow

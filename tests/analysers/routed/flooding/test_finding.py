@@ -16,7 +16,6 @@ from momlint.cli import main
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report.json import render
-from tests.support.budget import one_in
 from tests.support.paths import CHECKOUT
 from tests.support.verdicts import without_engines
 
@@ -39,6 +38,7 @@ def report_of(text: str, **options: object) -> Report:
 
 
 @pytest.mark.parametrize("engine", ["graph", "smt"])
+@pytest.mark.slow
 def test_naive_numbers(engine: str) -> None:
     (finding,) = report_of(TRIANGLE, engine=engine, bound=(("failures", 1),)).findings
     assert (finding.code, finding.span.start.line, finding.span.start.column) == ("MOM410", 7, 16)
@@ -69,8 +69,9 @@ def overlay(random: Random) -> str:
     return "\n".join([*lines, "simulation:", f"  pcrt: {{wrap: {random.choice(('naive', 'naive', 'serial'))}}}", ""])
 
 
-@pytest.mark.parametrize("seed", one_in(8, range(64)))
+@pytest.mark.parametrize("seed", range(64))
 @pytest.mark.exhaustive(3)
+@pytest.mark.slow
 def test_engines_give_identical_reports(seed: int) -> None:
     """The reports are byte-identical, including traces."""
     text = overlay(Random(seed))
@@ -78,6 +79,7 @@ def test_engines_give_identical_reports(seed: int) -> None:
     assert without_engines(render(solved)) == without_engines(render(searched))
 
 
+@pytest.mark.slow
 def test_default_protocol_converges() -> None:
     report = report_of(SERIAL, engine="graph")
     assert report.findings == []
@@ -121,6 +123,7 @@ def test_disconnected_network() -> None:
         assert [finding.code for finding in found] == ([] if left_out else ["MOM410"])
 
 
+@pytest.mark.slow
 def test_each_subnetwork_is_enumerated_once() -> None:
     """Brute force gives all connected sets of four brokers and all smaller components."""
     for seed in range(30):

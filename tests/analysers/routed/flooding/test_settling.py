@@ -57,7 +57,7 @@ FOUND = {
 
 
 @pytest.mark.parametrize("name", FOUND)
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_each_mistake_is_found(name: str) -> None:
     assert set(explored(world(PATH, MUTATIONS[name], failing=(0,)))) == FOUND[name]
 
@@ -85,6 +85,7 @@ def test_protocol_converges_with_the_solver() -> None:
     assert solved(world(PATH)) == {}
 
 
+@pytest.mark.slow
 def test_notice_dropped_at_a_dead_link_is_detected() -> None:
     """0--1 fails, 2--3 fails, then 0--1 recovers. Without queued notices, broker 0 never learns about 2--3."""
     links = (*PATH, (2, 3))
@@ -217,7 +218,7 @@ def played(of: RecoveryWorld, random: Random) -> set[Fault]:
 
 
 @pytest.mark.parametrize("seed", range(12))
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_search_finds_every_fault_of_random_runs(seed: int) -> None:
     """The random runs use an interpreter that shares no code with the search."""
     random = Random(seed)
@@ -227,6 +228,7 @@ def test_search_finds_every_fault_of_random_runs(seed: int) -> None:
         assert played(of, random) <= set(found), of
 
 
+@pytest.mark.slow
 def test_random_runs_find_injected_bugs() -> None:
     """Random runs must find faults for the comparison with the search to be meaningful."""
     random = Random(1)

@@ -54,6 +54,7 @@ def reported(found: Timings) -> dict[tuple[int, int], tuple[int, Fraction] | Non
 @given(data=st.data())
 @settings(max_examples=120, deadline=None)
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_latencies_match_brute_force(block: int, data: st.DataObject) -> None:
     overlay: Overlay = data.draw(
         scrambles(max_n=6, max_colours=4) | overlays(max_n=8, max_colours=5).map(lambda case: case.overlay)

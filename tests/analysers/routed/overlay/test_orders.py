@@ -141,5 +141,6 @@ def test_order_can_be_impossible_without_pairwise_conflicts() -> None:
     assert update_order(cores, most_sets=1).verdict == "unknown"
 
 
+@pytest.mark.slow
 def test_ring_of_twelve_is_ordered_in_every_colour() -> None:
     assert check_orders(ring_of(12), "failed") == {"found"}

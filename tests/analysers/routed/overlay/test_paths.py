@@ -98,6 +98,7 @@ def test_without_links(n):
 
 
 @pytest.mark.parametrize("weighted", [True, False])
+@pytest.mark.slow
 def test_large_against_networkx(weighted):
     rng = random.Random(5)
     n = 150

@@ -60,6 +60,7 @@ def test_super_paths_match_brute_force(overlay, block):
 
 
 @pytest.mark.parametrize("n", [70, 130])
+@pytest.mark.slow
 def test_more_than_64_brokers(n):
     rng = random.Random(n)
     links = [(i, rng.randrange(i)) for i in range(1, n)] + [tuple(rng.sample(range(n), 2)) for _ in range(n // 2)]

@@ -104,6 +104,7 @@ def test_the_check_asks_for_remote_tables_first(tmp_path: Path) -> None:
     assert lint(tmp_path, "none.parquet", {}).wanted == []
 
 
+@pytest.mark.slow
 def test_a_fetched_table_equals_a_local_one(tmp_path: Path) -> None:
     address = "zz://host/t.parquet"  # sorts after a.mom.yaml, like the local path
     path = tmp_path / "t.parquet"

@@ -81,6 +81,7 @@ def test_rows_come_back_as_they_were(tmp_path_factory, seed: int, ending: str, f
 
 
 @pytest.mark.parametrize("form", ["listed", "except"])
+@pytest.mark.slow
 def test_many_row_groups(tmp_path: Path, form, monkeypatch) -> None:  # type: ignore[no-untyped-def]
     monkeypatch.setattr("momlint.analysers.routed.recovery.write._GROUP", 50)
     topology = random_topology(5, Tolerate(links=1, brokers=1), most=12)

@@ -48,7 +48,6 @@ OPTIONS = [
 
 @pytest.mark.parametrize("options", OPTIONS, ids=str)
 @pytest.mark.parametrize("rows", [0, 1, 40, 3000])
-@pytest.mark.sampled(3)
 def test_sizes_agree_with_pyarrow(options: dict[str, object], rows: int, tmp_path: Path) -> None:
     path = tmp_path / "t.parquet"
     pq.write_table(table(rows), path, **options)
@@ -128,6 +127,7 @@ def test_a_wrong_row_count_is_reported(declared: int, tmp_path: Path) -> None:
     assert f"declares {declared:,} rows but its row groups have 80" in message
 
 
+@pytest.mark.slow
 def test_a_correct_row_count_is_accepted(tmp_path: Path) -> None:
     assert not [message for message in row_count_messages(tmp_path, 80) if "says that" in message]
 

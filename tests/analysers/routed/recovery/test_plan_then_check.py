@@ -123,6 +123,6 @@ def test_the_published_example_networks(tmp_path: Path, name: str, tolerate: str
 @pytest.mark.slow
 @pytest.mark.parametrize("path", NETWORKS, ids=lambda path: path.stem)
 @pytest.mark.parametrize(("tolerate", "ending"), [("single-link", "csv"), ("single-broker", "yaml")])
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(23)
 def test_every_network(tmp_path: Path, path: Path, tolerate: str, ending: str) -> None:
     judge(tmp_path, load(path), tolerate, ending)

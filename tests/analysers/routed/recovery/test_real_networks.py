@@ -39,7 +39,7 @@ def load(key: str, tolerate: Tolerate) -> Topology:
 @pytest.mark.parametrize("tolerate", [Tolerate(links=1), Tolerate(brokers=1)], ids=["links", "brokers"])
 @pytest.mark.parametrize("key", NETWORKS)
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(23)
 def test_the_plan_of_a_real_network(key: str, tolerate: Tolerate) -> None:
     topology = load(key, tolerate)
     made = plan(topology)

@@ -46,6 +46,7 @@ def names(lines: object) -> list[tuple[str, int]]:
 
 
 @pytest.mark.parametrize("engine", ["auto", "graph", "smt"])
+@pytest.mark.slow
 def test_delivery_lists_its_routes_and_links(run: Run, engine: str) -> None:
     found = reported(run, TRIANGLE, "--from", "1", "--to", "2", "--scenario", "2", "--engine", engine)
     assert found["walk"] == ["1", "3", "2"]

@@ -120,6 +120,7 @@ def test_line_is_listed_if_changing_it_can_stop_delivery(mode: Mode) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", MODES)
+@pytest.mark.exhaustive
 def test_line_is_listed_if_changing_it_can_stop_delivery_in_larger_topologies(mode: Mode) -> None:
     check_topologies(random.Random(f"lines {mode}"), mode, 6, 5)
 

@@ -43,7 +43,7 @@ def outcome(text, **files):
         f"{BACK}\nClean up:\n\ndocker exec mq-south rabbitmqctl delete_shovel out",
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_a_loop_in_the_instructions(back):
     assert outcome(f"Let's start.\n\n    {OUT}\n{back}") == (["MOM816 warning"] * 2, 0)
     output = run("check", ".", "--engine", "graph")[1]
@@ -53,6 +53,7 @@ def test_a_loop_in_the_instructions(back):
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
+@pytest.mark.slow
 def test_an_upstream_is_for_the_other_of_two_brokers(newline):
     text = f"First site:\n{upstream('south')}{POLICY}Second site:\n{upstream('north')}{POLICY}"
     assert outcome(text.replace("\n", newline)) == ([], 2)
@@ -62,6 +63,7 @@ def test_an_upstream_is_for_the_other_of_two_brokers(newline):
     }
 
 
+@pytest.mark.slow
 def test_a_possible_link_without_its_plugin_gives_no_finding_and_no_flow():
     assert "federation" not in COMPOSE
     assert outcome(f"{upstream('south')}{POLICY}") == ([], 1)

@@ -39,7 +39,7 @@ def checked(*objects):
 @pytest.mark.parametrize(
     ("host", "clusters"), [("b", "ab"), ("b", "a"), ("b-server-1.b-nodes.default", "ab"), ("b.default.svc", "")]
 )
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 def test_opposite_shovels(host, clusters):
     objects = [*shovel("a", host), *shovel("b", "a.default.svc.cluster.local")]
     report = checked(*objects, *(rabbitmq_cluster(name, replicas=3) for name in clusters))
