@@ -497,6 +497,10 @@ class Proof:
     domain_outages: dict[str, int] = field(default_factory=dict)
     #: Describes the `scenarios` of each topology whose delivery was checked. The text is empty if it has none.
     scenario_descriptions: frozenset[str] = frozenset()
+    #: The messages of the hidden findings whose exemptions the user has accepted.
+    accepted: tuple[str, ...] = ()
+    #: The milliseconds of the slowest route that has a latency budget.
+    slowest_ms: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)

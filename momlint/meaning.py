@@ -61,8 +61,10 @@ class Meaning(NamedTuple):
     withdrawn_by: frozenset[Hypothesis] = frozenset()
     is_monotone: bool = True
     condition: Condition = Condition.START
-    #: The clause of the verdict if the finding doubts `Property.LINKS`.
+    #: The clause of the verdict if the finding doubts `Property.LINKS` or is acceptable.
     obstacle: str = "a link may not connect"
+    #: Whether the finding only questions an exemption. Hiding it accepts that exemption, and restores the proof.
+    is_acceptable: bool = False
 
     @property
     def affects_verdict(self) -> bool:

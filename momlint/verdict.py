@@ -92,6 +92,8 @@ class Evidence(NamedTuple):
     file: str
     line: int
     is_hidden: bool = False
+    #: Whether the finding only questions an exemption. It then fails neither ``--strict`` nor a certificate.
+    is_acceptable: bool = False
 
 
 class PropertyState(NamedTuple):
@@ -141,6 +143,8 @@ class RequirementState(NamedTuple):
     clients: tuple[RequiredClient, ...] = ()
 
 
+#: The condition that hidden findings exempt some routes.
+ACCEPTED_EXEMPTIONS = "accepted-exemptions"
 #: The condition that every run with ``--base`` assumes.
 BASE_RUNS = "base-runs"
 

@@ -52,13 +52,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except OSError as error:
         parser.error(f"--plots: {options.plots}: {error.strerror}")
     settings = Settings(options.plots, options.quick)
-    outcomes: Counter[str] = Counter()
+    # Two documents may publish the same result, which counts once.
+    distinct: set[tuple[str, str, str]] = set()
     for name in options.names or DOCUMENTS:
         print(f"## {DOCUMENTS[name]}\n", flush=True)
         results = [*import_module(f"bench.papers.{name}").reproduce(settings)]
         print(table(results), end="\n\n", flush=True)
-        outcomes.update(result.outcome for result in results)
-    print(f"Results: {', '.join(f'{outcome} {count}' for outcome, count in outcomes.items())}.")
+        distinct.update((result.subject, result.published, result.outcome) for result in results)
+    outcomes = Counter(sorted(outcome for _, _, outcome in distinct))
+    print(f"Distinct results: {', '.join(f'{outcome} {count}' for outcome, count in outcomes.most_common())}.")
     print("docs/sources.md explains each term in brackets.")
     if settings.drawn:
         print(f"Plots in {settings.plots}: {', '.join(settings.drawn)}")

@@ -42,4 +42,5 @@ def _sub_paths(settings: Settings) -> Iterator[Result]:
         published.append((topics, paths))
         computed.append((topics, kept))
     lines = [Line("published", published), Line("momlint", computed), Line("without sub-path detection", unreduced)]
-    settings.draw("sub-paths.svg", line_chart("Paths to check among fifty brokers", "topics", "paths", lines, log=True))
+    title = "Paths to check (model checking paper, Table III)"
+    settings.draw("sub-paths.svg", line_chart(title, "topics", "paths", lines, log=True))

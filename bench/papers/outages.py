@@ -18,7 +18,7 @@ from momlint.topology.sections.simulation_model import OspfEntry
 TYPICAL_OSPF = {"spf_delay": 5.0, "spf_hold": 10.0}
 
 
-def outage(settings: Settings, where: str, script: str, until: float) -> Iterator[Result]:
+def outage(settings: Settings, where: str, script: str, until: float, figures: str) -> Iterator[Result]:
     """Compare PCRT with OSPF under one script of failures."""
     fast = six()
     typical = replace(fast, ospf=OspfEntry().model_copy(update=TYPICAL_OSPF))
@@ -34,7 +34,7 @@ def outage(settings: Settings, where: str, script: str, until: float) -> Iterato
         yield ranked(where, subject, "PCRT", {name: _convergence(runs[name], event) for name in runs})
     losses = {name: mean(sum(run.lost.values()) for run in runs[name]) for name in runs}
     yield ranked(where, "packets lost", "PCRT", losses)
-    settings.draw(f"{script}.svg", plot_recovery(runs))
+    settings.draw(f"{script}.svg", plot_recovery(runs, f"Latency and loss around a link failure ({figures})"))
 
 
 def _convergence(runs: Sequence[RecoveryOutcome], event: int) -> float:

@@ -31,8 +31,8 @@ def reproduce(settings: Settings) -> Iterator[Result]:
     pcrt, few, many = (mean_hops(hops[name]) for name in ("PCRT", f"RRL, {FEW} layers", f"RRL, {MANY} layers"))
     means = {"PCRT": pcrt, f"RRL-{FEW}": few, f"RRL-{MANY}": many}
     yield ranked("Figure 7", "mean hops after a link failure", "PCRT", means)
-    settings.draw("path-lengths.svg", plot_hops(hops))
-    yield from outage(settings, "IV", "short-outage", 80.0)
+    settings.draw("path-lengths.svg", plot_hops(hops, "Path lengths after a link failure (recovery paper, Figure 7)"))
+    yield from outage(settings, "IV", "short-outage", 80.0, "recovery paper, Figures 9 and 10")
 
 
 def _triangle() -> Iterator[Result]:

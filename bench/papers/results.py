@@ -19,12 +19,14 @@ class Result(NamedTuple):
     computed: str
     agrees: bool | None
     cause: str = ""
+    #: Whether the document gives a formula, and no value.
+    is_from_formula: bool = False
 
     @property
     def outcome(self) -> str:
         """Return the outcome of the comparison."""
         if self.agrees:
-            return "same"
+            return "fits the formula" if self.is_from_formula else "same"
         if not self.cause:
             return "UNEXPLAINED"
         return "not comparable" if self.agrees is None else "different"

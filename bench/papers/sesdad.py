@@ -42,7 +42,9 @@ def _without_crash(settings: Settings) -> Iterator[Result]:
         yield ranked("5.2", f"ms by order, filtering, {sites} sites", "none", filtering)
     largest = setting("six-sites-3")
     runs = {policy: [run(largest, largest.under(policy), steps(largest, SCRIPTS[-1]), 0)] for policy in POLICIES}
-    settings.draw("deliveries.svg", plot_deliveries(runs))
+    settings.draw(
+        "deliveries.svg", plot_deliveries(runs, "Deliveries on six sites (the largest run of SESDAD, Figure 16)")
+    )
 
 
 def _with_crash(settings: Settings) -> Iterator[Result]:

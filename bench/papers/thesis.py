@@ -28,7 +28,7 @@ def reproduce(settings: Settings) -> Iterator[Result]:
     yield from _sub_paths()
     yield compared("6.4", "triangle: delivery in every colour", "holds", verdict("triangle/topology.yaml"))
     yield from _table_sizes(settings)
-    yield from outage(settings, "6.3.2", "long-outage", 150.0)
+    yield from outage(settings, "6.3.2", "long-outage", 150.0, "thesis, Figures 6-15 to 6-17")
 
 
 def _three_brokers() -> Iterator[Result]:
@@ -61,7 +61,10 @@ def _rendering(settings: Settings) -> Iterator[Result]:
             "Table 5-8", f"ms to write SMV, {brokers} brokers", f"{theirs:,}", f"{ours:,.1f}", None, "hardware"
         )
     lines = [Line("published, on other hardware", published), Line("momlint", measured)]
-    settings.draw("rendering.svg", line_chart("Writing a NuSMV model", "brokers", "milliseconds", lines, log=True))
+    settings.draw(
+        "rendering.svg",
+        line_chart("Writing a NuSMV model (thesis, Table 5-8)", "brokers", "milliseconds", lines, log=True),
+    )
 
 
 def _sub_paths() -> Iterator[Result]:
@@ -82,13 +85,21 @@ def _table_sizes(settings: Settings) -> Iterator[Result]:
     for brokers in broker_counts:
         planned = plan(regular_topology(brokers, DEGREE, seed=0))
         sizes = planned.sizes(planned.table())
-        entries, bound = (brokers * DEGREE // 2 + 1) * (brokers - 1), (brokers - 1) * DEGREE
-        largest = int(sizes.rows.max())
-        yield compared("6.3.1", f"plain entries, {brokers} brokers", entries, sizes.plain_entries)
-        yield Result(
-            "6.3.1", f"condensed entries, {brokers} brokers", f"at most {bound}", str(largest), largest <= bound
-        )
         plain.append((brokers, sizes.plain_entries))
-        condensed.append((brokers, largest))
+        condensed.append((brokers, int(sizes.rows.max())))
+    for subject, formula, measured, fits in (
+        ("plain entries", "(L + 1)(N - 1)", plain, all(size == (n * DEGREE // 2 + 1) * (n - 1) for n, size in plain)),
+        (
+            "condensed entries",
+            f"at most {DEGREE}(N - 1)",
+            condensed,
+            all(size <= DEGREE * (n - 1) for n, size in condensed),
+        ),
+    ):
+        computed = spaced(size for _, size in measured)
+        yield Result("6.3.1", f"{subject}, N = {spaced(broker_counts)}", formula, computed, fits, is_from_formula=True)
     lines = [Line("one table for each colour", plain), Line("largest condensed table", condensed)]
-    settings.draw("condensing.svg", line_chart("Routing entries of one broker", "brokers", "entries", lines, log=True))
+    settings.draw(
+        "condensing.svg",
+        line_chart("Routing entries (thesis, Figures 6-11 and 6-12)", "brokers", "entries", lines, log=True),
+    )

@@ -77,11 +77,11 @@ def _line(row: RecoveryRow) -> int:
 
 def _renamed(rewriting: Rewriting, topology: Topology, fix: RouteFix) -> tuple[RouteChange, ...]:
     """Change the next hop in place for routes that serve only this destination. Return the remaining changes."""
-    rows = {(row.location, row.via) for row in topology.table_rows}
+    rows = {(row.location, row.via) for row in topology.table_rows if not row.is_shared}
     left = []
     for change in fix.changes:
         row = topology.table_rows[change.number] if change.number is not None else None
-        alone = row is not None and set(row.destinations) == {fix.dest}
+        alone = row is not None and set(row.destinations) == {fix.dest} and not (row.is_shared or row.pattern_index)
         # Rename a route only if its broker has no route to the new next hop yet.
         if row is not None and alone and change.via is not None and (change.location, change.via) not in rows:
             rewriting.rename_row(row, topology.brokers[change.via].id)
@@ -93,12 +93,11 @@ def _renamed(rewriting: Rewriting, topology: Topology, fix: RouteFix) -> tuple[R
 
 def _rewrite_given(rewriting: Rewriting, topology: Topology, dest: int, change: RouteChange) -> None:
     """Move `dest` in ``routing.tables``: remove it from its old route, and add it to the route of its new next hop."""
-    if change.number is not None:
+    # A pattern stays, because the exact destination overrides it.
+    if change.number is not None and topology.table_rows[change.number].spells_out(dest):
         rewriting.remove_destination(topology.table_rows[change.number], dest)
     if change.via is not None:
-        row = next(
-            (route for route in topology.table_rows if (route.location, route.via) == (change.location, change.via)),
-            None,
-        )
+        own_rows = (route for route in topology.table_rows if route.location == change.location and not route.is_shared)
+        row = next((route for route in own_rows if route.via == change.via), None)
         brokers = topology.brokers
         rewriting.add_destination(brokers[change.location].id, brokers[change.via].id, row, brokers[dest].id)

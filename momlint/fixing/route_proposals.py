@@ -156,11 +156,24 @@ class Proposals:
         )
         limits = SolverLimits(_RLIMIT, cpu_seconds() + self._seconds, self._seconds)
         try:
-            return RouteSolver(tables).changes(limits)
+            changes = RouteSolver(tables).changes(limits)
         except GaveUp as reason:
             name = topology.brokers[dest].id
             self.notes.append(f"{self.loaded.source.file}: no fix was found for messages to `{name}`: {reason}")
             return None
+        if changes is None or topology.recovery_rows is not None:
+            return changes
+        (column,) = columns.values()
+        return [_overriding_patterns(change, topology, column) for change in changes]
+
+
+def _overriding_patterns(change: RouteChange, topology: Topology, column: DestinationPaths) -> RouteChange:
+    """Replace a removal by the shortest route in a table with patterns, because a pattern would fill the gap."""
+    rows = (row for row in topology.table_rows if row.location == change.location)
+    if change.via is not None or not any(row.is_shared or row.pattern_index for row in rows):
+        return change
+    hop = column.nearest[change.location]
+    return change._replace(via=hop) if hop >= 0 else change
 
 
 class _Rows:

@@ -27,7 +27,7 @@ from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle, without_superseded
 from momlint.lint.results import FileResult, add_counts, add_problem, add_proof, make_finding
 from momlint.lint.selection import FindingFilter, apply_ignores, collect_suppressions, report_misspelt_ignores
-from momlint.lint.shared_scenarios import without_partly_empty
+from momlint.lint.shared_scenarios import with_cuts_joined, without_partly_empty
 from momlint.verdict import Property
 
 if TYPE_CHECKING:
@@ -80,9 +80,15 @@ def run_checks(
             result.uncertified.append(f"{source.file}: there is no topology to certify")
         report_misspelt_ignores(result, loaded, options)
         apply_ignores(result, loaded)
+        if loaded.topology is not None and loaded.topology.planned is not None:
+            from momlint.lint.outdated_tables import with_outdated_tables
+
+            selection = FindingFilter(options, result.suppressions)
+            result.findings[first_finding:] = with_outdated_tables(result.findings[first_finding:], loaded, selection)
     _add_client_claims(result.proof, opened)
     if opened.deployment is not None and len(opened.topologies) > 1:
         result.findings = without_partly_empty(result.findings, opened.topologies)
+    result.findings = with_cuts_joined(result.findings)
     return result
 
 

@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from momlint.analysers.catalogue import selector_of
 from momlint.base.credentials import SourceLines, credentials_of
 from momlint.census import in_order
 from momlint.findings import (
@@ -22,13 +21,12 @@ from momlint.lint.consequences import with_merged_evidence
 from momlint.lint.options import Options
 from momlint.lint.repeats import with_repeats_merged
 from momlint.lint.results import FileResult, FormerNames, Suppression, add_counts, add_problem, add_proof
-from momlint.lint.selection import FindingFilter, apply_suppressions, without_hidden_causes
+from momlint.lint.selection import FindingFilter, apply_suppressions, with_severity, without_hidden_causes
 from momlint.lint.supplements import with_supplements_reduced
 from momlint.lint.verdict import as_reported, combine, decide
 from momlint.meaning import FindingRole
-from momlint.report.baseline import NEVER
-from momlint.report.masking import mask_lines, mask_report
-from momlint.verdict import Property, Status, Verdict
+from momlint.report.masking import mask, mask_lines, mask_report
+from momlint.verdict import ACCEPTED_EXEMPTIONS, Property, Status, Verdict
 
 
 def merge(results: Iterable[FileResult], options: Options) -> Report:
@@ -73,7 +71,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
         apply_suppressions(findings, FindingFilter(options, suppressions)), key=lambda finding: finding.sort_key
     )
     if options.severities:
-        kept = [_with_severity(finding, options.severities) for finding in kept]
+        kept = [with_severity(finding, options.severities) for finding in kept]
     report.summary.files += len(inputs)
     report.summary.complete &= not report.failures
     report.sources = {file: mask_lines(lines) for file, lines in report.sources.items()}
@@ -84,7 +82,9 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     else:
         report.findings += kept
     report.findings = without_hidden_causes(report.findings, options.select)
-    verdicts = [_verdict_of(result, has_links=bool(report.summary.links)) for result in checked]
+    accepted = _accepted(checked, report.findings)
+    report.proof.accepted = tuple(sorted({mask(finding.message) for finding in accepted}))
+    verdicts = [_verdict_of(result, accepted, has_links=bool(report.summary.links)) for result in checked]
     verdicts.append(Verdict(assumptions=assumed_for_run(report.proof, report.summary)))
     census = in_order(entry for result in checked for entry in result.census)
     report.verdict = as_reported(combine(verdicts), report.findings)._replace(census=census)
@@ -105,7 +105,14 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     return report
 
 
-def _verdict_of(result: FileResult, *, has_links: bool) -> Verdict:
+def _accepted(results: Iterable[FileResult], reported: Iterable[Finding]) -> set[Finding]:
+    """Return the acceptable findings that the user has hidden."""
+    shown = {(finding.code, finding.file, finding.span) for finding in reported}
+    acceptable = (finding for result in results for finding in result.findings if finding.meaning.is_acceptable)
+    return {finding for finding in acceptable if (finding.code, finding.file, finding.span) not in shown}
+
+
+def _verdict_of(result: FileResult, accepted: set[Finding], *, has_links: bool) -> Verdict:
     """Decide the verdict of one input. It covers the routing inside brokers only if the run has no links."""
     if result.failure is not None:
         return Verdict(Status.INCOMPLETE)
@@ -114,7 +121,10 @@ def _verdict_of(result: FileResult, *, has_links: bool) -> Verdict:
         proof = replace(proof, checked=proof.checked | {Property.INTERNAL_ROUTING})
     if proof.assumed_objects and (not has_links or Property.DELIVERY in proof.checked):
         proof = replace(proof, assumed={**proof.assumed, "bound-objects": 0})
-    return decide(proof, result.summary, result.findings)
+    findings = [finding for finding in result.findings if not (finding.meaning.is_acceptable and finding in accepted)]
+    if len(findings) < len(result.findings):
+        proof = replace(proof, assumed={**proof.assumed, ACCEPTED_EXEMPTIONS: 0})
+    return decide(proof, result.summary, findings)
 
 
 def report_of_problems(file: str, lines: Sequence[str], problems: Iterable[Problem]) -> Report:
@@ -125,15 +135,6 @@ def report_of_problems(file: str, lines: Sequence[str], problems: Iterable[Probl
         add_problem(result, problem, file, options)
     result.summary.files = 1
     return merge([result], options)
-
-
-def _with_severity(finding: Finding, severities: Iterable[tuple[str, str]]) -> Finding:
-    """Apply the configured severity to a finding. MOM901 and MOM902 keep theirs."""
-    selector = selector_of(finding)
-    fitting = [(len(prefix), severity) for prefix, severity in severities if selector.startswith(prefix)]
-    if not fitting or finding.code in NEVER:
-        return finding
-    return replace(finding, severity=Severity(max(fitting)[1]))
 
 
 def _without_included(results: Iterable[FileResult]) -> Iterator[FileResult]:

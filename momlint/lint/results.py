@@ -171,6 +171,7 @@ def add_proof(total: Proof, part: Proof) -> None:
         total.domain_outages[outage] = total.domain_outages.get(outage, 0) + routes
     total.reaching += part.reaching
     total.scenario_descriptions |= part.scenario_descriptions
+    total.slowest_ms = max(total.slowest_ms, part.slowest_ms)
     total.checked |= part.checked
     total.skipped |= part.skipped
     total.violated |= part.violated

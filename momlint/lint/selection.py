@@ -1,9 +1,9 @@
-"""Applies suppression comments and a topology's ``ignore`` entries to findings."""
+"""Applies suppression comments, a topology's ``ignore`` entries and the configured severities to findings."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -15,10 +15,12 @@ from momlint.findings import (
     Draft,
     Finding,
     Problem,
+    Severity,
     Span,
 )
 from momlint.lint.options import Options, covers
 from momlint.lint.results import FileResult, Suppressions, add_problem, make_finding
+from momlint.report.baseline import NEVER
 from momlint.source import Source
 
 if TYPE_CHECKING:
@@ -205,3 +207,12 @@ def _could_match(code: str, options: Options) -> bool:
         return False
     names = [name for name, _ in options.names() if name.startswith(code)]
     return not names or any(options.selects(name) and name not in CHANGE_RULES for name in names)
+
+
+def with_severity(finding: Finding, severities: Iterable[tuple[str, str]]) -> Finding:
+    """Apply the configured severity to a finding. MOM901 and MOM902 keep theirs."""
+    selector = selector_of(finding)
+    fitting = [(len(prefix), severity) for prefix, severity in severities if selector.startswith(prefix)]
+    if not fitting or finding.code in NEVER:
+        return finding
+    return replace(finding, severity=Severity(max(fitting)[1]))

@@ -8,9 +8,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
+from functools import reduce
 from typing import TYPE_CHECKING
 
-from momlint.findings import Finding
+from momlint.base.phrasing import fields_of
+from momlint.findings import Affected, Finding
 
 if TYPE_CHECKING:
     from momlint.topology.load import LoadedTopology
@@ -53,3 +56,37 @@ def without_partly_empty(findings: list[Finding], parts: Sequence[LoadedTopology
         elif finding.reason != "empty-tolerance":  # A failure in one part leaves the routes of the others.
             kept.append(finding)
     return kept
+
+
+def with_cuts_joined(findings: list[Finding]) -> list[Finding]:
+    """Keep one finding for each scenario that cuts routes. If the scenario is empty, that finding names the cuts."""
+    cuts: dict[object, list[Finding]] = {}
+    others = []
+    for finding in findings:
+        if finding.reason == "scenario-cuts-routes":
+            cuts.setdefault((finding.file, finding.span), []).append(finding)
+        else:
+            others.append(finding)
+    joined = {location: reduce(_joined_cuts, of_parts) for location, of_parts in cuts.items()}
+    for index, finding in enumerate(others):
+        if finding.reason == "empty-scenario" and (cut := joined.pop((finding.file, finding.span), None)):
+            others[index] = replace(finding, label=fields_of(cut.phrase)["cuts"])
+    return [*others, *joined.values()]
+
+
+def _joined_cuts(first: Finding, second: Finding) -> Finding:
+    """Join the findings of two parts about one scenario."""
+    from momlint.analysers.cut_scenarios import cut_message
+
+    assert first.affected is not None
+    assert second.affected is not None
+    fields = fields_of(first.phrase)
+    topics = tuple(dict.fromkeys((*first.affected.topics, *second.affected.topics)))
+    return replace(
+        first,
+        message=cut_message(fields["colour"], [fields["cuts"], fields_of(second.phrase)["cuts"]]),
+        label="",
+        data={"colour": fields["colour"]},
+        affected=Affected(topics, first.affected.pairs + second.affected.pairs),
+        concerns=first.concerns | second.concerns if first.concerns and second.concerns else None,
+    )

@@ -121,6 +121,8 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             # One finding stands for all the requirements that have the same cause.
             refuting = [finding for code in sorted(entry.violated) for finding in by_code[code]]
         doubting = [finding for finding in (*about[entry.id], *general) if _may_affect(finding, entry)]
+        if entry.undecided or entry.unchecked or not summary.complete:
+            doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
         if refuting or (entry.violated and summary.complete):
             state, reason, evidence = State.FAILS, _reason(refuting), _evidence(refuting)
         elif doubting:
@@ -176,7 +178,11 @@ def _assumptions(proof: Proof) -> Iterator[Assumption]:
 
 
 def _evidence(findings: Iterable[Finding]) -> tuple[Evidence, ...]:
-    return tuple(sorted({Evidence(finding.code, finding.file, finding.span.start.line) for finding in findings}))
+    evidence = {
+        Evidence(finding.code, finding.file, finding.span.start.line, is_acceptable=finding.meaning.is_acceptable)
+        for finding in findings
+    }
+    return tuple(sorted(evidence))
 
 
 def _gap_evidence(proof: Proof) -> tuple[Evidence, ...]:
@@ -231,13 +237,17 @@ def as_reported(verdict: Verdict, reported: Sequence[Finding], *, fails_on_warni
         flagged = [
             evidence._replace(is_hidden=evidence._replace(is_hidden=False) not in shown) for evidence in findings
         ]
-        return tuple(sorted(flagged, key=lambda evidence: evidence.is_hidden)[:MAX_EVIDENCE])
+        return tuple(sorted(flagged, key=_is_excused)[:MAX_EVIDENCE])
 
     return verdict._replace(
         status=_reported_status(verdict.status, reported, fails_on_warnings=fails_on_warnings),
         properties=tuple(entry._replace(findings=marked(entry.findings)) for entry in verdict.properties),
         requirements=tuple(entry._replace(findings=marked(entry.findings)) for entry in verdict.requirements),
     )
+
+
+def _is_excused(evidence: Evidence) -> bool:
+    return evidence.is_hidden or evidence.is_acceptable
 
 
 def _reported_status(status: Status, reported: Sequence[Finding], *, fails_on_warnings: bool) -> Status:
@@ -259,14 +269,15 @@ def _reported_status(status: Status, reported: Sequence[Finding], *, fails_on_wa
 def why_uncertifiable(requirements: Iterable[RequirementState]) -> str:
     """Describe the first requirement that fails or is in doubt. Return an empty string if there is none."""
     for entry in requirements:
-        if entry.state in (State.FAILS, State.DOUBTED):
+        is_doubted = entry.state is State.DOUBTED and not all(evidence.is_acceptable for evidence in entry.findings)
+        if entry.state is State.FAILS or is_doubted:
             outcome = "fails" if entry.state is State.FAILS else "is in doubt"
             return f"{entry.file}:{entry.line}: the requirement `{entry.topic}` {outcome}: {entry.reason}"
     return ""
 
 
 def fails_strict_run(verdict: Verdict, proof: Proof) -> bool:
-    """Return whether a requirement does not hold, unless only hidden findings are the reason.
+    """Return whether a requirement does not hold, unless only hidden or acceptable findings are the reason.
 
     Declared subscriptions have no entries of their own, so the state of delivery stands for them.
     """
@@ -275,7 +286,7 @@ def fails_strict_run(verdict: Verdict, proof: Proof) -> bool:
         required += (entry for entry in verdict.properties if entry.name is Property.DELIVERY)
     for entry in required:
         is_refuted_or_doubted = entry.state in (State.FAILS, State.DOUBTED)
-        is_accepted = is_refuted_or_doubted and all(evidence.is_hidden for evidence in entry.findings)
+        is_accepted = is_refuted_or_doubted and all(map(_is_excused, entry.findings))
         if entry.state is not State.HOLDS and not is_accepted:
             return True
     return False

@@ -9,7 +9,17 @@ from typing import Final
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
 from momlint.report.link_coverage import covered_lines, links_claim, omitted_lines
-from momlint.verdict import BASE_RUNS, Assumption, Property, ReachingClient, RequirementState, State, Unshown, Verdict
+from momlint.verdict import (
+    ACCEPTED_EXEMPTIONS,
+    BASE_RUNS,
+    Assumption,
+    Property,
+    ReachingClient,
+    RequirementState,
+    State,
+    Unshown,
+    Verdict,
+)
 
 NO_LOOPS_OR_DUPLICATES: Final = "no message loops and no duplicates"
 
@@ -17,6 +27,8 @@ NO_LOOPS_OR_DUPLICATES: Final = "no message loops and no duplicates"
 _ENGINES: Final = {"graph": "graph search", "ctl": "CTL model checking", "nusmv": "NuSMV"}
 #: The verdict names this many queries that a second engine did not confirm.
 _MAX_UNCONFIRMED: Final = 5
+#: The verdict describes this many accepted exemptions.
+_MAX_ACCEPTED: Final = 3
 #: Further claims share a line up to this many characters.
 _LINE_LENGTH: Final = 110
 #: The singular and plural verb phrase for each condition of a link, in the order in which a message needs them.
@@ -66,6 +78,7 @@ _OTHER_CONDITIONS: Final = {
     "external-database": "the brokers' database stays available and keeps its data",
     "kafka-controllers": "the Kafka controllers outside these files keep their quorum",
     "existing-consumers": "JetStream consumers exist before a failure, which can stop the meta group that creates them",
+    "missing-latencies": "links without `latency_ms` take no time",
     "lock-manager": "the lock manager of each primary and backup stays available",
     "mirrors-synchronised": "the mirrors of RabbitMQ queues are synchronised",
     "nodes-joined": "all RabbitMQ nodes have joined before a queue is declared (see `target_cluster_size_hint`)",
@@ -134,6 +147,8 @@ def _claims(report: Report) -> Iterator[str]:
         routes = counted(summary.pairs, "publisher-to-subscriber route" if summary.topics else "broker-to-broker route")
         topics = f" ({counted(summary.topics, 'topic')})" if summary.topics else ""
         yield f"{routes}{topics} {'delivers' if summary.pairs == 1 else 'deliver'}"
+    if proof.slowest_ms and holds(verdict, Property.BUDGETS):
+        yield f"routes with a latency budget take at most {proof.slowest_ms:,.15g} ms"
     if proof.specifications and holds(verdict, Property.SPECIFICATIONS):
         claim = counted(proof.specifications, "specification holds", "specifications hold")
         if proof.with_promise and _has_routed_pairs(report):
@@ -260,6 +275,10 @@ def assumed_conditions(report: Report) -> Iterator[str]:
         if condition == "bound-objects":
             objects = listed(sorted(set(report.proof.assumed_objects)), plain=True)
             yield f"Assumed: applications declare {objects}, which bindings need."
+        elif condition == ACCEPTED_EXEMPTIONS:
+            yield from (f"Exempt: {message}." for message in report.proof.accepted[:_MAX_ACCEPTED])
+            if others := report.proof.accepted[_MAX_ACCEPTED:]:
+                yield f"Exempt: routes in {counted(len(others), 'more scenario')}."
         elif not (condition in _CONDITIONS or condition in _CLIENT_CONDITIONS or condition in _RECOVERY_MODES):
             yield f"Assumed: {_OTHER_CONDITIONS[condition]}."
 

@@ -39,13 +39,15 @@ def _figure(width: float, height: float, rows: int = 1) -> tuple[Any, Any]:
     return figure, panels[0] if rows == 1 else panels
 
 
-def _svg(figure: Any) -> str:
+def _svg(figure: Any, title: str = "") -> str:
+    if title:
+        figure.suptitle(title, fontsize="medium")
     text = io.StringIO()
     figure.savefig(text, format="svg", metadata={"Date": None})
     return text.getvalue()
 
 
-def plot_deliveries(runs: Mapping[str, Sequence[DeliveryOutcome]]) -> str:
+def plot_deliveries(runs: Mapping[str, Sequence[DeliveryOutcome]], title: str = "") -> str:
     """Plot cumulative deliveries over time for the first run of each policy."""
     figure, axes = _figure(7.0, 3.8)
     for number, (name, outcomes) in enumerate(runs.items()):
@@ -63,40 +65,29 @@ def plot_deliveries(runs: Mapping[str, Sequence[DeliveryOutcome]]) -> str:
     axes.set_xlabel("milliseconds")
     axes.set_ylabel("deliveries")
     axes.legend(frameon=False, fontsize="small")
-    return _svg(figure)
+    return _svg(figure, title)
 
 
-def plot_recovery(runs: Mapping[str, Sequence[RecoveryOutcome]]) -> str:
-    """Plot packet latency and loss by send time, and link load below, for the first run of each protocol."""
-    figure, (axes, below) = _figure(7.0, 6.4, rows=2)
+def plot_recovery(runs: Mapping[str, Sequence[RecoveryOutcome]], title: str = "") -> str:
+    """Plot packet latency and loss in one panel for each protocol's first run, and the link load below them."""
+    figure, (*panels, below) = _figure(7.0, 1.9 * (len(runs) + 1) + 0.6, rows=len(runs) + 1)
     highest = max((arrival.latency for outcomes in runs.values() for arrival in outcomes[0].arrivals), default=1.0)
-    for number, (name, outcomes) in enumerate(runs.items()):
-        run, colour = outcomes[0], _COLOURS[number % len(_COLOURS)]
+    for number, (axes, (name, (run, *_))) in enumerate(zip(panels, runs.items(), strict=True)):
+        style = {"linestyle": "none", "color": _COLOURS[number % len(_COLOURS)]}
         series = sorted((arrival.sent_at, arrival.latency) for arrival in run.arrivals)
-        axes.plot(
-            [at for at, _ in series],
-            [latency for _, latency in series],
-            linestyle="none",
-            # Decreasing marker sizes keep coinciding points visible.
-            marker="o",
-            markersize=max(1.5, 6.0 - 2.0 * number),
-            color=colour,
-            label=f"{name}: {len(series)} of {run.sent} received",
-        )
-        # Draw lost packets below the axis, one row per protocol.
-        level = -highest * (0.08 + 0.06 * number)
-        axes.plot([at for at, _ in run.lost_at], [level] * len(run.lost_at), linestyle="none", marker="x", color=colour)
-    first = next(iter(runs.values()))[0]
-    for convergence in first.converged:
-        axes.axvline(convergence.at, color="#888888", linewidth=0.8)
-        axes.annotate(
-            convergence.event, (convergence.at, highest * 1.02), fontsize="x-small", ha="center", annotation_clip=False
-        )
-    axes.set_xlabel("sent at")
-    axes.set_ylabel("latency; crosses: lost")
-    axes.legend(frameon=False, fontsize="small", loc="center left", bbox_to_anchor=(1.0, 0.5))
+        axes.plot([at for at, _ in series], [latency for _, latency in series], marker="o", markersize=2, **style)
+        axes.plot([at for at, _ in run.lost_at], [0] * len(run.lost_at), marker="x", **style)
+        for convergence in run.converged:
+            axes.axvline(convergence.at, color="#888888", linewidth=0.8)
+            axes.annotate(f" {convergence.event}", (convergence.at, highest * 1.1), fontsize="x-small")
+        if number:
+            axes.sharex(panels[0])
+        axes.set_ylim(-0.1 * highest, 1.25 * highest)
+        axes.set_title(f"{name}: {len(series)} of {run.sent} received", fontsize="small", loc="left")
+        axes.set_ylabel("latency")
+    panels[-1].set_xlabel("sent at; a cross marks a lost packet")
     _loads(below, {name: outcomes[0].load for name, outcomes in runs.items()})
-    return _svg(figure)
+    return _svg(figure, title)
 
 
 def _loads(axes: Any, loads: Mapping[str, Mapping[str, float]]) -> None:
@@ -110,10 +101,11 @@ def _loads(axes: Any, loads: Mapping[str, Mapping[str, float]]) -> None:
         heights = [100 * load.get(direction, 0.0) for direction in directions]
         axes.bar(places, heights, width, label=name, color=_COLOURS[number % len(_COLOURS)])
     axes.set_xticks(range(len(directions)), directions, fontsize="x-small", rotation=45 if len(directions) > 10 else 0)
-    axes.set_ylabel("load of the busiest links, %")
+    axes.set_ylabel("link load, %")
+    axes.set_title("load of the busiest links", fontsize="small", loc="left")
 
 
-def plot_hops(shares: Mapping[str, Mapping[int, int]]) -> str:
+def plot_hops(shares: Mapping[str, Mapping[int, int]], title: str = "") -> str:
     """Plot path-length histograms as percentages. `shares` maps each label to path counts by number of hops."""
     figure, axes = _figure(7.0, 3.8)
     longest = max(max(counts) for counts in shares.values())
@@ -129,7 +121,7 @@ def plot_hops(shares: Mapping[str, Mapping[int, int]]) -> str:
     axes.set_xlabel("hops")
     axes.set_ylabel("per cent of all paths")
     axes.legend(frameon=False, fontsize="small")
-    return _svg(figure)
+    return _svg(figure, title)
 
 
 def plot_timers(curves: Mapping[str, Sequence[tuple[float, float]]]) -> str:

@@ -8,26 +8,16 @@ from __future__ import annotations
 
 from momlint.base.errors import UsageError
 from momlint.source.nodes import Document, MappingEntry, MappingNode
-from momlint.source.patching import Patches, Unpatchable
-
-
-def with_section(data: bytes, document: Document, key: str, section: str) -> bytes:
-    """Return `data` with `section` in place of the top-level entry `key`, or appended to `document`.
-
-    `section` consists of whole lines and starts with an unindented ``key:``. It adopts the document's indentation and
-    line endings. Raises `UsageError` if the file is not UTF-8, the document is not a block mapping, or the entry comes
-    from a merge key or alias.
-    """
-    try:
-        patches = Patches(data)
-    except Unpatchable as error:
-        raise UsageError("only UTF-8 files can be changed in place") from error
-    put_section(patches, document, key, section)
-    return patches.made()
+from momlint.source.patching import Patches
 
 
 def put_section(patches: Patches, document: Document, key: str, section: str) -> None:
-    """Add the edit of `with_section` to other patches of the same file."""
+    """Put `section` in place of the top-level entry `key`, or append it to `document`.
+
+    `section` consists of whole lines and starts with an unindented ``key:``. It adopts the document's indentation and
+    line endings. Raises `UsageError` if the document is not a block mapping, or the entry comes from a merge key or
+    alias.
+    """
     root, text, line_break = document.root, patches.text.text, patches.line_break
     if not isinstance(root, MappingNode) or not root.entries or text.startswith("{", patches.place_of(root)[0]):
         raise UsageError("only a document in block style, with one key per line, can be changed in place")

@@ -196,7 +196,7 @@ class RoutingEntry(Model):
     ) = Field(
         None,
         description="Routing tables, as broker → next hop → destinations. With shortest-path, these are static "
-        "overrides.",
+        'overrides. A pattern such as "eu-*" stands for several brokers, and the destination "*" is a default route.',
     )
     after_failure: Annotated[Literal["heal", "keep"], Takes("heal or keep")] | None = Field(
         None,

@@ -151,6 +151,8 @@ class Link:
     choice: Choice | None = None
     address_choices: tuple[AddressChoice, ...] = ()
     selector: LinkSelector | None = None
+    #: Whether the file states a latency for each direction, which may be 0.
+    has_latency: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -336,6 +338,14 @@ class TableRow:
     via: int
     destinations: tuple[int, ...]
     destination_index: tuple[int, ...]
+    #: The positions in the source list that hold a pattern.
+    pattern_index: frozenset[int] = frozenset()
+    #: Whether the source entry also stands for other rows, because its table or its next hop is a pattern.
+    is_shared: bool = False
+
+    def spells_out(self, broker: int) -> bool:
+        """Return whether a destination is written for this row alone, so that an edit of it changes no other route."""
+        return not self.is_shared and self.destination_index[self.destinations.index(broker)] not in self.pattern_index
 
     def destination_place(self, broker: int) -> Place:
         """Return the location of a destination in the entry. Raises `ValueError` if it is not listed."""
@@ -386,6 +396,15 @@ class RecoveryRow:
     def table_place(self) -> Place:
         """Return the location of the table that contains this route: its broker key, or the start of its file."""
         return Place(self.place.document, self.place.path[:-1], "key")
+
+
+@dataclass(frozen=True, slots=True)
+class PlanRecord:
+    """The content of ``failures.planned``, and the location of the recovery `tables` that it describes."""
+
+    network: str
+    scenarios: frozenset[str]
+    tables: Place
 
 
 @dataclass(frozen=True, slots=True)
@@ -481,6 +500,7 @@ class Topology:
     client_hops: Sequence[ClientHop] = ()
     #: The nouns and deployed names that broker configuration states.
     names: NodeNames = field(default=NO_NAMES, compare=False, repr=False)
+    planned: PlanRecord | None = None
 
     @property
     def place(self) -> Place:

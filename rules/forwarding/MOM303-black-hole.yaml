@@ -9,6 +9,7 @@ yields_to:
   MOM403: [row]
   MOM404: [row]
   MOM405: [colour, entry]
+  MOM411: [planned-tables]
 verdict:
   fault: black hole
   refutes: [delivery]

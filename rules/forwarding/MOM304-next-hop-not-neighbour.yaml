@@ -5,6 +5,7 @@ severity: error
 since: "0.1.0"
 yields_to:
   MOM404: [row]
+  MOM411: [planned-tables]
 verdict:
   fault: routing error
   unaffected: The delivery check decides whether a required route depends on this entry.

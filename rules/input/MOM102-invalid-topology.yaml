@@ -9,6 +9,8 @@ verdict:
   by_reason:
     idle-key:
       unaffected: The key would have no effect.
+    idle-pattern:
+      unaffected: The routes are checked without the pattern.
     unmarked-requirements:
       unaffected: The file is checked as if it had the key.
 why: >-

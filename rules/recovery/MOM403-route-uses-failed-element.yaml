@@ -7,6 +7,7 @@ yields_to:
   MOM302: [row]
   MOM303: [row]
   MOM404: [row]
+  MOM411: [planned-tables]
 verdict:
   fault: recovery table error
   unaffected: The delivery check decides whether a required route depends on this entry.

@@ -3,6 +3,8 @@ id: ambiguous-entry
 title: A broker has two routes for the same destination and failure scenario
 severity: error
 since: "0.1.0"
+yields_to:
+  MOM411: [planned-tables]
 verdict:
   fault: recovery table error
   doubts: [delivery]

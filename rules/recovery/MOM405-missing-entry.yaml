@@ -5,6 +5,7 @@ severity: error
 since: "0.1.0"
 yields_to:
   MOM401: [repeated-colour]
+  MOM411: [planned-tables]
 verdict:
   fault: recovery table error
   refutes: [delivery]

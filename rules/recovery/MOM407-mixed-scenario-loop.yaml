@@ -3,6 +3,8 @@ id: mixed-scenario-loop
 title: Messages can loop while brokers switch routing tables
 severity: note
 since: "0.1.0"
+yields_to:
+  MOM411: [planned-tables]
 verdict:
   fault: transient loop
   unaffected: A proof covers only the time after all brokers have switched.

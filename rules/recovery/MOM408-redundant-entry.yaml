@@ -6,6 +6,7 @@ since: "0.1.0"
 yields_to:
   MOM304: [hop]
   MOM401: [merged-colour]
+  MOM411: [planned-tables]
 verdict:
   fault: recovery table error
   unaffected: No required route uses the entry.

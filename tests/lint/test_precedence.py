@@ -22,7 +22,12 @@ from tests.support.paths import TESTS
 
 TOPOLOGIES = TESTS / "rules" / "precedence"
 #: The findings about settings need several files, and tests/analysers/stores covers them.
-PAIRS = [(rule.code, code) for rule in load_rules() for code, kinds in rule.yields_to.items() if "setting" not in kinds]
+PAIRS = [
+    (rule.code, code)
+    for rule in load_rules()
+    for code, kinds in rule.yields_to.items()
+    if kinds.isdisjoint({"setting", "planned-tables"})
+]
 
 
 def reported(text: str, options: Options) -> list[tuple[str, int]]:

@@ -236,6 +236,8 @@ CLIENT_KEYS = {
 }
 #: These keys need a base revision, which tests/effects/test_rules.py provides.
 CHANGE_KEYS = {"changes", "changes.discard"}
+#: tests/journeys/test_replanning.py covers these.
+PLAN_KEYS = {"failures.planned", "failures.planned.network", "failures.planned.scenarios"}
 #: The keys inside these sections belong to models that never read brokers or links, so the kind of input can affect
 #: only the section as a whole. tests/analysers and tests/simulation check what each key does.
 INNER_KEYS = {
@@ -324,7 +326,7 @@ def outcome(kind: str, key: str) -> str:
 
 def test_the_tables_list_every_key() -> None:
     inner = {f"{section}.{key}" for section, keys in INNER_KEYS.items() for key in keys.split()}
-    assert set(keys_of(TopologyFile)) == CASES.keys() | inner | CLIENT_KEYS | CHANGE_KEYS
+    assert set(keys_of(TopologyFile)) == CASES.keys() | inner | CLIENT_KEYS | CHANGE_KEYS | PLAN_KEYS
 
 
 @pytest.mark.slow

@@ -103,6 +103,8 @@ class RoutedAnalysis:
         self.request = request
         self._ledger = Ledger()
         self._exempt_routes = 0
+        self._slowest_ms = 0.0
+        self._assumed: dict[str, int] = {}
         #: The undecided queries of specifications and custom rules, which no entry of ``topics`` needs.
         self._unrelated: list[tuple[str, str]] = []
         needs = Needs.of(len(topology.brokers), topology.topics)
@@ -173,7 +175,7 @@ class RoutedAnalysis:
         return drafts
 
     def _run_accounting(self) -> None:
-        """Record the lost messages and the exempt routes in the ledger."""
+        """Record the lost messages and the exempt routes in the ledger, and measure the budgeted routes."""
         from momlint.analysers.routed.accounting import record_exemptions, record_lost_messages, record_skipped
 
         def account(context: CheckContext) -> Iterable[Draft]:
@@ -181,6 +183,10 @@ class RoutedAnalysis:
             if context.asked_arrival:
                 record_lost_messages(self._ledger, context)
                 self._exempt_routes = record_exemptions(self._ledger, context)
+            if self.request.selects("MOM601") and context.latencies is not None:
+                self._slowest_ms = context.latencies.slowest_ms()
+                if context.latencies.lacks_a_latency():
+                    self._assumed["missing-latencies"] = 0
             return ()
 
         self._run("MOM303", account)
@@ -238,6 +244,8 @@ class RoutedAnalysis:
                 bounds=bounds,
                 exempt_routes=self._exempt_routes,
                 requirements=requirements,
+                slowest_ms=self._slowest_ms,
+                assumed=self._assumed,
             ),
             list(self._engine_findings()),
             sections,

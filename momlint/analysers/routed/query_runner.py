@@ -181,8 +181,8 @@ class QueryRunner:
         if parts is not None and parts.undecided:
             self.undecided += [(request.subject, reason) for reason in parts.undecided]
             return answer if not isinstance(answer, QueryUndecided) else request.unanswered(answer)
-        # Queue the graph engine's answer for a cross-check, or let the SMT engine take over if there is no answer.
-        if self.engine == "auto" and engine.name == "graph":
+        # Queue the first engine's answer for a cross-check, or let the SMT engine take over if there is no answer.
+        if self.engine == "auto" and request.is_confirmable(engine.name):
             passed = cpu_seconds() - began
             remaining = max(seconds - passed, seconds / 2)
             if not isinstance(answer, QueryUndecided):

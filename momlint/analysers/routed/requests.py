@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
     from momlint.analysers.routed.questions.spread import Distributor
+    from momlint.analysers.temporal.formula import Formula
     from momlint.analysers.temporal.result import SpecResult
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
     from momlint.topology.resolved import Spec, Tolerate
@@ -62,6 +63,10 @@ class EngineRequest(ABC, Generic[Answer]):
     def follows_from(self, proved: Decide) -> bool:
         """Return whether an already proved delivery query also answers this request."""
         return False
+
+    def is_confirmable(self, engine: str) -> bool:
+        """Return whether ``auto`` cross-checks the answer of an engine with the SMT engine."""
+        return engine == "graph"
 
     def is_decidable(self, found: Answer) -> bool:
         """Return whether the request was valid. Invalid requests are not counted as queries."""
@@ -207,12 +212,45 @@ class Specification(EngineRequest["SpecResult"]):
         return "ctl"
 
     def decided_by(self, engine: Any, guess: SpecResult | None = None) -> SpecResult | QueryUndecided:
-        """Check the specification with the CTL engine."""
+        """Check the specification with the CTL engine, or confirm that engine's `guess` with an SMT engine."""
         from momlint.analysers.routed.specs import decide_spec
         from momlint.analysers.temporal.result import SpecUndecided
 
+        if guess is not None:
+            return self._solved_by(engine)
         result = decide_spec(self.overlay, self.names, self.spec.text, self.spec.logic, self.timeout, self.moves)
         return QueryUndecided(result.reason) if isinstance(result, SpecUndecided) else result
+
+    def is_confirmable(self, engine: str) -> bool:
+        """Return whether the specification is about a message's path in a small network."""
+        from momlint.analysers.routed.smt.specifications import is_small
+
+        return is_small(self.overlay) and self._path_formula() is not None
+
+    def _path_formula(self) -> Formula | None:
+        from momlint.analysers.temporal.reading import read_spec
+
+        match read_spec(self.names, self.spec.text, self.spec.logic):
+            case (formula, "overlay"):
+                return formula
+        return None
+
+    def _solved_by(self, engine: Any) -> SpecResult | QueryUndecided:
+        from momlint.analysers.routed.overlay.moves import moves
+        from momlint.analysers.routed.smt.specifications import violation_script
+        from momlint.analysers.temporal.result import SpecFalse, SpecTrace, SpecTrue
+
+        formula = self._path_formula()
+        assert formula is not None
+        script = violation_script(self.overlay, self.names, self.moves or moves(self.overlay), formula)
+        is_violated = engine.is_satisfiable(script)
+        if isinstance(is_violated, QueryUndecided):
+            return is_violated
+        return SpecFalse(SpecTrace(())) if is_violated else SpecTrue()
+
+    def difference(self, found: SpecResult, second: SpecResult) -> str | None:
+        """Compare the truth values. The solver gives no trace."""
+        return None if type(found) is type(second) else f"ctl says {found}, smt says {second}"
 
     def is_decidable(self, found: SpecResult) -> bool:
         """Return whether the specification is a valid formula."""

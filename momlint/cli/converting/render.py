@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
+from momlint.cli.converting.omissions import with_omissions
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
 
@@ -110,12 +112,19 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
         complain(f"momlint: note: {path}: the model may be incomplete; `momlint check` shows the findings")
     try:
         export = Export(PathModel(relay_of(loaded.topology)))
-        return render_smv(export) if arguments.to == "smv" else render_smt2(export)
+        text = render_smv(export) if arguments.to == "smv" else render_smt2(export)
     except TooLarge:
         raise UsageError(f"{path}: this topology has too many topic classes or paths to render") from None
+    covered = {"delivery of topics", "takeover"}
+    if all(map(export.relay.is_hop, export.relay.arcs)):
+        covered.add("max_hops")
+    if arguments.to == "smv":
+        covered.add("specs")
+    return with_omissions(text, arguments.to, loaded.topology, covered)
 
 
 def _smv(topology: Topology, arguments: RenderArguments) -> str:
+    from momlint.analysers.routed.export import hop_budgets, with_budget_failures
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, render_overlay, render_takeover
     from momlint.analysers.temporal.vocabulary import names_of
@@ -125,30 +134,59 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
     if arguments.model == "takeover":
         if not topology.takeover:
             raise UsageError("--model takeover: this topology has no `takeover`")
-        return render_takeover(names, literal=arguments.literal, specs=specs)
-    overlay = build_overlay(topology)
+        text = render_takeover(names, literal=arguments.literal, specs=specs)
+        return with_omissions(text, "smv", topology, {"takeover", "specs"})
     if arguments.model == "addresses":
-        return render_addresses(overlay, names, all_pairs=arguments.all_pairs)
-    return render_overlay(overlay, names, literal=arguments.literal, all_pairs=arguments.all_pairs, specs=specs)
+        text = render_addresses(build_overlay(topology), names, all_pairs=arguments.all_pairs)
+        return with_omissions(text, "smv", topology, _covered_by_paths(topology) - {"max_hops"})
+    extended = with_budget_failures(topology)
+    overlay = build_overlay(extended)
+    text = render_overlay(
+        overlay,
+        names_of(extended),
+        literal=arguments.literal,
+        all_pairs=arguments.all_pairs,
+        specs=specs,
+        budgets=hop_budgets(extended, overlay),
+        spec_colours=max(len(names.colours), 1),
+    )
+    return with_omissions(text, "smv", extended, _covered_by_paths(extended) | {"specs"})
+
+
+def _covered_by_paths(topology: Topology) -> set[str]:
+    """Return the requirements that a model of each message's path in each colour checks."""
+    from momlint.analysers.routed.export import has_tolerated_colours
+
+    covered = {"delivery of topics", "max_hops"}
+    return covered | {"tolerate"} if has_tolerated_colours(topology) else covered
 
 
 def _smt2(topology: Topology, arguments: RenderArguments) -> str:
     import numpy as np
 
+    from momlint.analysers.routed.export import hop_budgets, with_budget_failures
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.questions.question import RoutingQuery
     from momlint.analysers.routed.smt import render as render_smt2
 
+    topology = with_budget_failures(topology)
     overlay = build_overlay(topology)
-    sources, dests = overlay.pair_source, overlay.pair_dest
+    arrival = RoutingQuery("arrive", overlay.pair_source, overlay.pair_dest, np.arange(overlay.colours, dtype=np.int32))
+    queries = [arrival, *hop_budgets(topology, overlay)]
+    covered = _covered_by_paths(topology)
     if arguments.dest is not None:
-        wanted = dests == topologies.broker(topology, arguments.dest, "--dest")
-        sources, dests = sources[wanted], dests[wanted]
-    question = RoutingQuery("arrive", sources, dests, np.arange(overlay.colours, dtype=np.int32))
-    return render_smt2(
+        dest = topologies.broker(topology, arguments.dest, "--dest")
+        queries = [
+            replace(query, sources=query.sources[query.dests == dest], dests=query.dests[query.dests == dest])
+            for query in queries
+        ]
+        covered.remove("delivery of topics")
+    text = render_smt2(
         overlay,
-        question,
+        queries[0],
         brokers=[broker.id for broker in topology.brokers],
         colours=[colour.name for colour in topology.colours] if topology.colours_declared else (),
         title=f"{topology.name}: every message arrives",
+        budgets=queries[1:],
     )
+    return with_omissions(text, "smt2", topology, covered)

@@ -117,6 +117,8 @@ def _effect_of(meaning: Meaning) -> str:
         clauses.append(f"refutes {_names(meaning.refutes)}")
     if meaning.doubts:
         clauses.append(f"puts {_names(meaning.doubts)} in doubt")
+    if meaning.is_acceptable:
+        return f"It {' and '.join(clauses)}, unless it is hidden. It does not fail a run with `--strict`."
     return f"It {' and '.join(clauses)}, even if it is hidden.{_LINK_EFFECTS[meaning.link]}"
 
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import arrow, joined
+from momlint.base.phrasing import arrow, counted, joined
 from momlint.cli import exits, topologies
 from momlint.cli.console import columns
 from momlint.cli.queries.query import FlowQuery, QueryArguments
@@ -53,7 +54,7 @@ def trace(arguments: QueryArguments) -> int:
     else:
         taken = walk(overlay, scenario, start, goal)
         lines += _hops(query.opened.loaded, topology, overlay, scenario, taken, goal)
-        lines.append(end_of(topology, overlay, scenario, taken, goal))
+        lines.append(end_of(topology, overlay, scenario, taken, goal) + _latency(topology, overlay, scenario, taken))
         end, path = taken.end, [topology.brokers[index].id for index in taken.brokers]
     arrives = end == "arrived"
     receiver = arguments.dest if goal == query.goal else topology.brokers[goal].id
@@ -62,6 +63,22 @@ def trace(arguments: QueryArguments) -> int:
         lines, {"failed": [*fail], "loops": end == "looped", "arrives": arrives, "walk": path, "deliveries": deliveries}
     )
     return exits.OK if arrives else exits.FINDINGS
+
+
+def _latency(topology: Topology, overlay: Overlay, scenario: int, taken: MessagePath) -> str:
+    """Describe the time that an arriving message takes. Return an empty string if its path states no latency."""
+    from momlint.analysers.routed.diagnosis.timing import latency_of
+    from momlint.analysers.routed.walk_ends import link_of
+    from momlint.base.decimals import written
+
+    if taken.end != "arrived":
+        return ""
+    total = latency_of(topology, overlay, scenario, taken).total
+    stated = [topology.links[link_of(overlay, scenario, *hop)[0]].has_latency for hop in pairwise(taken.brokers)]
+    if not total and not any(stated):
+        return ""
+    missing = "" if all(stated) else f" plus {counted(stated.count(False), 'link')} without a latency"
+    return f", in {written(total)} ms{missing}"
 
 
 def _hops(

@@ -77,12 +77,14 @@ def plan(arguments: PlanningArguments) -> int:
     loaded, topology = _load(arguments.path, arguments)
     refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
     if parallel:
-        write(_plan_in_parallel(arguments, loaded, topology, form).text())
+        write(_plan_in_parallel(arguments, loaded, topology, form).text(loaded))
         return exits.OK
     view = _view(arguments.show)
     chosen = topologies.broker(topology, arguments.broker, "--broker") if arguments.broker is not None else None
     planned = _make_plan(arguments, topology)
-    section = _section(arguments, loaded, topology, planned, form).text() if output is not None or view is None else ""
+    section = (
+        _section(arguments, loaded, topology, planned, form).text(loaded) if output is not None or view is None else ""
+    )
     if output is not None and ending in _YAML:
         write(section, output)
         _note_written(output, planned)
@@ -191,6 +193,7 @@ def _in_place(arguments: PlanningArguments, form: Form) -> int:
 
 def _write_into(loaded: LoadedTopology, sections: PlanSections) -> None:
     """Write a plan into a topology file. On `UsageError`, the file is unchanged."""
+    from momlint.cli.recovery.in_place import with_plan
     from momlint.source import read_source
     from momlint.topology import load_source
     from momlint.topology.spellings import SCENARIO_KEYS
@@ -210,11 +213,13 @@ def _write_into(loaded: LoadedTopology, sections: PlanSections) -> None:
     except OSError as error:
         raise UsageError(f"{file}: {reason(error)}") from error
     try:
-        changed = sections.applied(data, document)
+        changed = with_plan(data, document, loaded.source.documents.index(document), sections)
     except UsageError as error:
         raise UsageError(f"{file}: {error}") from error
     reloaded = load_source(read_source(changed, file))[loaded.index]
-    if reloaded.topology is None or reloaded.problems or reloaded.source.problems:
+    # Other errors, such as an unknown subscriber, are for `check` to report.
+    new_problems = {problem.message for problem in reloaded.problems} - {problem.message for problem in loaded.problems}
+    if reloaded.topology is None or new_problems or reloaded.source.problems:
         raise UsageError(
             f"{file}: with the new `failures` it could no longer be read (does the old section hold an anchor?)"
         )
@@ -246,14 +251,14 @@ def _section(
 ) -> PlanSections:
     """Return the sections of a plan. Also write the routes if they go to a separate file."""
     from momlint.analysers.routed.recovery.write import write_recovery
-    from momlint.cli.recovery.sections import plan_sections
+    from momlint.cli.recovery.sections import PlanSections
 
     output = arguments.output
     with Progress() as progress:
         progress(f"writing {counted(planned.table.rows, 'route')}")
         if output is None or _ending(output) in _YAML:
-            return plan_sections(loaded, planned.plan.colours, planned.table, form=form)
-        section = plan_sections(loaded, planned.plan.colours, None, _reference(arguments.path, loaded, output))
+            return PlanSections(topology, planned.plan.colours, planned.table, form=form)
+        section = PlanSections(topology, planned.plan.colours, None, _reference(arguments.path, loaded, output))
         colours = [colour.name for colour in planned.plan.colours]
         write_recovery(output, planned.table, [broker.id for broker in topology.brokers], colours, form)
     _note_written(output, planned)
@@ -262,8 +267,7 @@ def _section(
 
 def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topology]:
     loaded = topologies.load_routed("plan", path, arguments.topology, arguments.reading, tables=False)
-    topology = loaded.topology
-    assert topology is not None
+    topology = _to_plan(loaded)
     _require_valid(topology, loaded.source.file, bool(loaded.source.problems))
     if topology.table_rows and (topology.colours_declared or topology.tolerate is not None):
         complain(
@@ -271,6 +275,22 @@ def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topo
             "which are ignored once there are recovery routes"
         )
     return loaded, topology
+
+
+def _to_plan(loaded: LoadedTopology) -> Topology:
+    """Return the topology without the obsolete colours of an earlier plan, and without their unknown names."""
+    from momlint.analysers.routed.recovery.record import with_inferred_record, without_obsolete_colours
+
+    assert loaded.topology is not None
+    sections = (checked.model.failures for checked in loaded.checked if checked.model and checked.model.failures)
+    written = {
+        name: failed for section in sections for name, failed in (section.colours or section.scenarios or {}).items()
+    }
+    topology = without_obsolete_colours(with_inferred_record(loaded.topology, written))
+    has_invalid_entry = any("failures.colours" in checked.incomplete for checked in loaded.checked)
+    if topology is loaded.topology or has_invalid_entry or any(colour.incomplete for colour in topology.colours):
+        return topology
+    return replace(topology, incomplete=topology.incomplete - {"failures.colours"})
 
 
 def _reference(path: str, loaded: LoadedTopology, output: str) -> str:
@@ -283,7 +303,7 @@ def _plan_in_parallel(
     arguments: PlanningArguments, loaded: LoadedTopology, topology: Topology, form: Form
 ) -> PlanSections:
     """Write the tables to a folder with Spark or worker processes, and return the section that refers to it."""
-    from momlint.cli.recovery.sections import plan_sections
+    from momlint.cli.recovery.sections import PlanSections
     from momlint.workers.choose import RunnerOptions, choose
     from momlint.workers.planning import plan_into
 
@@ -295,7 +315,7 @@ def _plan_in_parallel(
         with choose([loaded.source.file], runner_options, progress, note=_note).runner as runner:
             colours = plan_into(topology, output, runner, form, named=_uses_names(arguments, topology))
     complain(f"momlint: wrote {output}: tables in {counted(len(colours), 'scenario')}")
-    return plan_sections(loaded, colours, None, _reference(arguments.path, loaded, output))
+    return PlanSections(topology, colours, None, _reference(arguments.path, loaded, output))
 
 
 def _note(text: str) -> None:

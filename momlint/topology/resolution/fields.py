@@ -20,6 +20,7 @@ _ROUTED_ONLY = (
     ("routing", "after_failure"),
     ("routing", "static_rows"),
     ("failures", "recovery"),
+    ("failures", "planned"),
 )
 #: The keys that are invalid in a routed topology.
 _BRIDGED_ONLY_OF_ROUTING = ("syntax", "guard")

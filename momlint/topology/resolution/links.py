@@ -150,7 +150,9 @@ class Links:
         cost_back = latency_back = None
         if isinstance(cost, dict):
             cost, cost_back = self._by_direction(cost, ends, one_way, Place(number, (*path, "cost")), 1.0)
+        has_latency = "latency_ms" in entry.__pydantic_fields_set__
         if isinstance(latency, dict):
+            has_latency = len(latency) == (1 if one_way else 2)
             place = Place(number, (*path, "latency_ms"))
             latency, latency_back = self._by_direction(latency, ends, one_way, place, 0.0)
         id_ = entry.id or ("->" if one_way else "--").join(ends)
@@ -165,6 +167,7 @@ class Links:
             availability=entry.availability,
             cost_back=cost_back,
             latency_ms_back=latency_back,
+            has_latency=has_latency,
             connection=entry.connection,
             filters=None if entry.topics is None else self._filters(number, path, entry.topics, entry.syntax),
             max_hops=entry.max_hops,

@@ -13,7 +13,7 @@ from momlint.topology.files import join
 from momlint.topology.resolution.brokers import BrokerResolver
 from momlint.topology.resolution.context import ResolutionContext
 from momlint.topology.resolution.scenarios import Scenarios
-from momlint.topology.resolved import RecoveryRow
+from momlint.topology.resolved import PlanRecord, RecoveryRow
 from momlint.topology.validation.validate import CachedModels, Path
 
 if TYPE_CHECKING:
@@ -105,6 +105,14 @@ class RecoveryResolver:
         if is_absent or not is_inline:
             return None, file
         return rows, file
+
+    def plan_record(self) -> PlanRecord | None:
+        """Return the first ``failures.planned``, if there is one."""
+        for document, model in self._context.models:
+            if model.failures is not None and (planned := model.failures.planned) is not None:
+                tables = Place(document, ("failures", "recovery"))
+                return PlanRecord(planned.network, frozenset(planned.scenarios), tables)
+        return None
 
     def _table(
         self,

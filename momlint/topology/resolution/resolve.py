@@ -33,9 +33,10 @@ from momlint.topology.resolution.requirements import (
     resolve_specs,
     resolve_tolerate,
 )
-from momlint.topology.resolution.routing import resolve_reaction, resolve_routing, resolve_takeover
+from momlint.topology.resolution.routing import resolve_protocol, resolve_reaction, resolve_takeover
 from momlint.topology.resolution.scenarios import Scenarios
 from momlint.topology.resolution.standbys import serve_at_active_nodes
+from momlint.topology.resolution.tables import resolve_tables
 from momlint.topology.resolution.topics import TopicResolver
 from momlint.topology.resolution.unknown import UnknownNames
 from momlint.topology.resolved import Topology
@@ -108,7 +109,8 @@ class Resolver:
             ClientResolver(context, brokers, client_hops, membership, workloads),
         )
         declared_topics = topics.resolve()
-        protocol, table_rows = resolve_routing(context, brokers)
+        protocol = resolve_protocol(context)
+        table_rows = resolve_tables(context, brokers)
         after_failure, static_rows = resolve_reaction(context)
         colours, colours_declared = scenarios.resolve_colours()
         recovery = RecoveryResolver(context, brokers, scenarios)
@@ -125,6 +127,7 @@ class Resolver:
             colours_declared=colours_declared,
             recovery_rows=recovery_rows,
             recovery_file=recovery_file,
+            planned=recovery.plan_record(),
             tolerate=resolve_tolerate(context),
             takeover=takeover,
             takeover_places=takeover_places,

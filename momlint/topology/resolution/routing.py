@@ -1,26 +1,20 @@
-"""Resolves the routing protocol, the routing tables and the failover targets."""
+"""Resolves the routing protocol, its reaction to failures and the failover targets."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Literal
 
 from momlint.findings import Place
 from momlint.topology.resolution.brokers import BrokerResolver
 from momlint.topology.resolution.context import ResolutionContext
-from momlint.topology.resolved import TableRow
 from momlint.topology.takeover import FailoverTargets
 from momlint.topology.validation.validate import Path
 
 
-def resolve_routing(
-    context: ResolutionContext, brokers: BrokerResolver
-) -> tuple[Literal["shortest-path", "tables", "relay"], list[TableRow]]:
-    """Return the routing protocol and the entries of the routing tables."""
+def resolve_protocol(context: ResolutionContext) -> Literal["shortest-path", "tables", "relay"]:
+    """Return the routing protocol."""
     protocol: Literal["shortest-path", "tables", "relay"] | None = None
     protocol_place: Place | None = None
-    rows: list[TableRow] = []
-    locations: dict[str, Place] = {}
     for number, model in context.models:
         routing = model.routing
         if routing is None:
@@ -31,48 +25,7 @@ def resolve_routing(
                 protocol, protocol_place = routing.protocol, place
             else:
                 context.report_duplicate("`routing.protocol`", place, protocol_place)
-        for location, table in (routing.tables or {}).items():
-            place = Place(number, ("routing", "tables", location), "key")
-            first = locations.setdefault(location, place)
-            if first is not place:
-                context.report_duplicate(f"the table of broker `{location}`", place, first)
-                context.incomplete.add("routing.tables")
-                continue
-            at = brokers.look_up(location, number, place.path, "key")
-            for hop, names in (table or {}).items():
-                row = _table_row(context, brokers, number, path=(*place.path, hop), at=at, hop=hop, names=names)
-                if row is not None:
-                    rows.append(row)
-    return protocol or "shortest-path", rows
-
-
-def _table_row(
-    context: ResolutionContext,
-    brokers: BrokerResolver,
-    number: int,
-    path: Path,
-    at: int | None,
-    hop: str,
-    names: Sequence[str],
-) -> TableRow | None:
-    """Resolve one entry of the table of the broker `at`, which sends messages for `names` to the next hop `hop`."""
-    via = brokers.look_up(hop, number, path, "key")
-    index = brokers.index
-    destinations = [index[name] for name in names if name in index]
-    positions = [*range(len(names))]
-    if len(destinations) != len(names) or path in context.documents[number].kept:
-        # A destination is unknown or dropped, so use the slow path that tracks positions.
-        positions = []
-        for position, name in enumerate(names):
-            original = context.source_index(number, path, position)
-            if brokers.look_up(name, number, (*path, original)) is None:
-                context.incomplete.add("routing.tables")
-            else:
-                positions.append(original)
-    if at is None or via is None:
-        context.incomplete.add("routing.tables")
-        return None
-    return TableRow(Place(number, path), at, via, tuple(destinations), tuple(positions))
+    return protocol or "shortest-path"
 
 
 def resolve_reaction(context: ResolutionContext) -> tuple[Literal["heal", "keep"] | None, Literal["keep", "withdraw"]]:

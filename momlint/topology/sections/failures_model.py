@@ -115,6 +115,15 @@ def _one_spelling(schema: dict[str, Any]) -> None:
     schema["not"] = {"required": ["scenarios", "colours"]}
 
 
+class PlannedEntry(Model):
+    """What `momlint plan` has written."""
+
+    network: Text = Field(description="A digest of the brokers, links and failures for which the tables were planned.")
+    scenarios: Annotated[list[Id], Takes("a list of failure scenarios")] = Field(
+        description="The scenarios that `momlint plan` has added. It removes them when they are no longer needed."
+    )
+
+
 class FailuresEntry(Model):
     """Failure scenarios, fault-tolerance requirements and recovery settings."""
 
@@ -150,6 +159,9 @@ class FailuresEntry(Model):
     ) = Field(
         None,
         description="Precomputed recovery tables: a list of routes per broker, or {file: …} to read them from a file.",
+    )
+    planned: Annotated[PlannedEntry | None, Takes("a mapping with network, scenarios")] = Field(
+        None, description="Written by `momlint plan`, so that momlint can recognise outdated recovery tables."
     )
     takeover: Annotated[dict[Id, TakeoverEntry], Takes("a mapping from brokers to brokers")] | None = Field(
         None,

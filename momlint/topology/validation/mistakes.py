@@ -259,6 +259,9 @@ class Mistakes:
         if path[0] == "failures" and (meant := _DOMAIN_SYNONYMS.get(key.lower().removesuffix("s"))) in known:
             near = meant
         message = phrase("unknown-field", key=key, parent=parent)
+        if path[0] == "topics" and "availab" in key.lower():
+            help_ = "a topic cannot require an availability; `momlint check --report availability` computes it"
+            return Place(self.document, place_path, "key"), message, help_
         if near is not None:
             message = phrase("with-suggestion", message=message, near=near)
         elif home is not None and home != path[0]:

@@ -343,7 +343,7 @@ class _Check:
         match path[1:]:
             case ("recovery", str(), int(), *_):
                 return path[:4]  # the recovery route
-            case ("recovery", "file") | ("tolerate", *_):
+            case ("recovery", "file") | ("tolerate" | "planned", *_):
                 return path[:2]  # a partial `tolerate` would be a different requirement
             case ("takeover", str(), *_):
                 return path[:3]  # the entry

@@ -21,6 +21,7 @@ from momlint.analysers.bridged.model.requirements import Subscriber
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.analysers.bridged.search.cycles import strong_components
+from momlint.analysers.cut_scenarios import CutRoutes
 from momlint.analysers.tolerance import FailureCounter
 from momlint.base.records import dataclass
 from momlint.findings import Draft, RelatedDraft
@@ -65,6 +66,8 @@ class Exempt:
     stranded: int = 0
     #: The publishers that must reach a broker although no links lead there, by `RequiredRoutes.owner` and broker.
     moved: dict[tuple[str | int, int], int] = field(default_factory=dict)
+    #: The exempt routes whose two ends are served: their `RequiredRoutes.owner`, publishers and subscriber.
+    cut: list[tuple[str | int, int, Subscriber]] = field(default_factory=list)
 
 
 class ScenarioExemptions:
@@ -93,6 +96,8 @@ class ScenarioExemptions:
                 if lost:
                     exempt.routes[routes.key] += lost.bit_count()
                     exempt.stranded += (lost if successor is None else lost & self._stranded_publishers).bit_count()
+                if successor is not None and (served := lost & ~self._stranded_publishers):
+                    exempt.cut.append((routes.owner, served, subscriber))
                 if required and successor is not None:
                     end = routes.owner, successor.broker
                     exempt.moved[end] = exempt.moved.get(end, 0) | required
@@ -136,6 +141,26 @@ class ScenarioExemptions:
 
 def _without_target(moves: Mapping[int, int | None]) -> int:
     return bit_set(broker for broker, target in moves.items() if target is None)
+
+
+def cut_routes(scenario: Scenario, exempt: Exempt, normal: ScenarioExemptions) -> list[CutRoutes]:
+    """Name the routes between working ends that a scenario cuts, and that have links in `normal` operation."""
+    relay, moved = scenario.normal, scenario.moved
+
+    def serving(broker: int, targets: Mapping[int, int | None]) -> str:
+        target = targets.get(broker)
+        return relay.names[relay.owners[broker if target is None else target]]
+
+    @cache
+    def publisher_names(publishers: int) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(serving(broker, moved.publishers) for broker in members_of(publishers)))
+
+    cuts = []
+    for owner, publishers, subscriber in exempt.cut:
+        if connected := publishers & normal.sources[subscriber.broker]:
+            topic = owner if isinstance(owner, str) else relay.wanted[owner].name
+            cuts.append(CutRoutes(topic, publisher_names(connected), serving(subscriber.broker, moved.subscribers)))
+    return cuts
 
 
 def explain_takeover(draft: Draft, scenario: Scenario, exempt: Exempt) -> Draft:

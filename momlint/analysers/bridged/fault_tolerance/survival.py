@@ -28,6 +28,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import (
     Exempt,
     RequiredRoutes,
     ScenarioExemptions,
+    cut_routes,
     exempt_when_tolerated,
     explain_takeover,
 )
@@ -40,6 +41,7 @@ from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated, na
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner, without_dead_ends
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
+from momlint.analysers.cut_scenarios import cut_colour
 from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance
 from momlint.analysers.ledger import Ledger
 from momlint.findings import Affected, Draft, Place
@@ -131,14 +133,22 @@ class Survival:
         drafts = self._new((explain_takeover(draft, scenario, exempt) for draft in drafts), scenario)
         if scenario.colour is not None and self._leaves_no_route(routes, exempt):
             drafts.append(empty_colour(scenario.colour, exemptions.stranded_ends(routes)))
+        # MOM502 reports a tolerated failure that cuts a route.
+        cuts = cut_routes(scenario, exempt, self._normal_exemptions) if exempt.cut else []
+        if cuts and scenario.colour is not None and not is_tolerated(scenario):
+            drafts.append(cut_colour(scenario.colour, cuts))
         return drafts
+
+    @cached_property
+    def _normal_exemptions(self) -> ScenarioExemptions:
+        return ScenarioExemptions(Scenario(self._relay, ()))
 
     def _leaves_no_route(self, routes: Sequence[RequiredRoutes], exempt: Exempt) -> bool:
         """Return whether a colour exempts every route, although some have links in normal operation."""
         count = exempt.routes.total()
         if not count or count < self._route_count:
             return False
-        return ScenarioExemptions(Scenario(self._relay, ())).count(routes).routes.total() < count
+        return self._normal_exemptions.count(routes).routes.total() < count
 
     @cached_property
     def _route_count(self) -> int:
@@ -472,6 +482,8 @@ class Survival:
                     yield message
                 elif not self._expected.get(number) and serving == cut_off:
                     exempt.routes[None] += 1
+                    working = cut_off & ~bit_set(scenario.down)
+                    exempt.cut.append((number, working, Subscriber(original.broker, original.place)))
 
     def _serving(self, need: Need) -> int:
         """Return the other brokers that serve a subscription in normal operation."""

@@ -42,12 +42,15 @@ def _static_conflicts(context: CheckContext) -> Iterator[Draft]:
         earlier_route, later_route = context.topology.table_rows[earlier], context.topology.table_rows[later]
         names = context.names(sorted(set(dests)))
         at, to, other_hop = context.names((earlier_route.location, earlier_route.via, later_route.via))
+        advice = f"list {listed(names)} in one of the two routes only"
+        if not later_route.spells_out(dests[0]):
+            advice = f"neither pattern is narrower: list {listed(names)} by name in the table of `{at}`"
         yield Draft(
             "MOM404",
             context.row_place(later),
             phrase("two-routes", broker=at, names=listed(names), to=to, also=other_hop),
             label=f"this route uses next hop `{other_hop}`",
-            help=f"list {listed(names)} in one of the two routes only",
+            help=advice,
             related=[RelatedDraft(context.row_place(earlier), f"the first route, via `{to}`, is the one used")],
             data={"broker": at, "destinations": names, "via": to, "other": other_hop},
         )

@@ -153,12 +153,15 @@ def _without_target(context: CheckContext) -> Iterator[Draft]:
     else:
         element = "any broker" if tolerated else f"a group with `{names[0]}`"
         when = f"`tolerate` lets {element} fail"
+    neighbours = context.overlay.arc_head[context.overlay.arc_tail == lost[0]].tolist()
+    standby = next((context.name(broker) for broker in neighbours if not down[first, broker].any()), "BROKER")
     yield Draft(
         "MOM409",
         topology.section_places["failures.takeover"],
         phrase("no-takeover", names=listed(names)),
         label=when,
-        help=f"add {'an entry' if len(lost) == 1 else 'entries'} for {listed(names)}",
+        help=f"give {listed(names)} a standby under `takeover`, as in `{names[0]}: {standby}`; to accept the loss of "
+        "a failed broker's clients, remove `takeover` or add `# momlint: ignore[MOM409]` to this line",
         data={"brokers": names},
         affected=Affected(topics),
         related=[

@@ -7,15 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any, NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
-from momlint.analysers.routed.diagnosis.timing import failover_entries, replayed, subscriptions, timed
+from momlint.analysers.routed.diagnosis.latencies import WorstLatencies
+from momlint.analysers.routed.diagnosis.timing import failover_entries, replayed
 from momlint.analysers.routed.overlay.latency import Timings
-from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.base.decimals import decimal_of, written
 from momlint.base.phrasing import phrase
@@ -28,19 +26,11 @@ def find(context: CheckContext) -> Iterator[Draft]:
     Latency is the sum of ``latency_ms`` over the path's links and ``processing_ms`` over its brokers, including both
     ends. Clients of a failed broker are measured from their failover target. Other rules report undelivered messages.
     """
-    if not context.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
+    latencies = context.latencies
+    if latencies is None:
         return
-    topics = context.topology.topics
-    budgets = [topic.max_latency_ms for topic in topics]
-    if budgets.count(None) == len(budgets):
-        return
-    limited = np.array([budget is not None for budget in budgets], np.bool_)
-    wanted = subscriptions(context, limited)
-    pairs, pair_of = np.unique(wanted.pair, return_inverse=True)
-    if not pairs.size:
-        return
-    timings = timed(context, pairs)
-    worst = _worst(timings)
+    budgets = [topic.max_latency_ms for topic in context.topology.topics]
+    wanted, pair_of, timings, worst = latencies.wanted, latencies.pair_of, latencies.timings, latencies.worst
     # Compare ranks instead of latencies, which may exceed int64. Each budget maps to the first rank above it.
     allowed = {
         budget: int(np.searchsorted(worst.values, timings.delays.within(budget), "right"))
@@ -65,39 +55,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
         yield _draft(context, timings, worst, index, pair=first, count=count)
 
 
-class _Worst(NamedTuple):
-    """The worst-case latency of each pair.
-
-    `rank` (int64[P]) indexes the sorted `values` (integer units), or is -1 if the pair never delivers. `colour`
-    (int64[P]) is the first colour with that latency.
-    """
-
-    values: NDArray[Any]
-    rank: NDArray[np.int64]
-    colour: NDArray[np.int64]
-
-
-def _worst(timings: Timings) -> _Worst:
-    """Return each pair's highest latency over the colours that use its normal path and those that differ."""
-    # Collect the candidates: each pair's normal path, and its path in each colour that differs.
-    as_base = np.flatnonzero((timings.hops != NEVER) & (timings.first_as_base < timings.colours))
-    other = np.flatnonzero(timings.colour_hops != NEVER)
-    pair = np.concatenate((as_base, timings.pair[other]))
-    colour = np.concatenate((timings.first_as_base[as_base], timings.colour[other].astype(np.int64)))
-    latency = np.concatenate((timings.latency[as_base], timings.colour_latency[other]))
-    values, rank = np.unique(latency, return_inverse=True)
-    # Keep the slowest candidate of each pair.
-    order = np.lexsort((colour, -rank, pair))
-    pair, colour, rank = pair[order], colour[order], rank[order]
-    first = np.flatnonzero(np.concatenate(([True], pair[1:] != pair[:-1]))) if pair.size else np.zeros(0, np.intp)
-    ranks = np.full(timings.source.size, -1, np.int64)
-    colours = np.zeros(timings.source.size, np.int64)
-    ranks[pair[first]] = rank[first]
-    colours[pair[first]] = colour[first]
-    return _Worst(values, ranks, colours)
-
-
-def _draft(context: CheckContext, timings: Timings, worst: _Worst, index: int, pair: int, count: int) -> Draft:
+def _draft(context: CheckContext, timings: Timings, worst: WorstLatencies, index: int, pair: int, count: int) -> Draft:
     """Build the finding for topic `index`, given its slowest pair and its number of pairs over the limit."""
     topic = context.topology.topics[index]
     colour = int(worst.colour[pair])

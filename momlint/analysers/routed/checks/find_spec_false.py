@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
@@ -15,6 +15,9 @@ from momlint.findings import Draft, Witness
 if TYPE_CHECKING:
     from momlint.analysers.temporal.result import SpecTrace
     from momlint.topology.resolved import Spec
+
+#: The help spells out the conditions for this many colours.
+_MAX_CONDITIONS = 4
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
@@ -48,18 +51,41 @@ def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Dra
         trace=tuple(trace.lines()),
     )
     topic = phrase("of-topic", topic=context.topology.topics[trace.topic].name) if trace.topic is not None else ""
+    label = "false"
+    advice = "correct the route that misdirects the message (`momlint trace` shows each route), or the specification"
+    is_down = context.declared_overlay.failed_broker[trace.colour or 0]
+    if down := [context.name(end) for end in (trace.dest, trace.source) if is_down[end]]:
+        label = f"false: `{down[0]}` is down in `{witness.colour}`"
+        advice = f"a specification also covers failed brokers; to skip them, write `{_for_working_ends(context, spec)}`"
     return Draft(
         "MOM701",
         spec.formula_place(),
         phrase(
             "path-spec-false", title=title(spec), topic=topic, source=witness.source, destination=witness.destination
         ),
-        label="false",
-        help="correct the route that misdirects the message (`momlint trace` shows each route), or the specification",
+        label=label,
+        help=advice,
         data={"specification": spec.name or ""},
         witness=witness,
         related=context.colour_defined(witness),
     )
+
+
+def _for_working_ends(context: CheckContext, spec: Spec) -> str:
+    """Return a specification that skips the messages whose source or destination is down."""
+
+    def among(names: Sequence[str]) -> str:
+        written = [name if name.isascii() and name.isalnum() and not name.isupper() else f"'{name}'" for name in names]
+        return f"= {written[0]}" if len(written) == 1 else f"in {{{', '.join(written)}}}"
+
+    conditions = []
+    for colour in context.topology.colours:
+        if colour.failed_brokers:
+            down = among(context.names(colour.failed_brokers))
+            conditions.append(f"(colour {among([colour.name])} & (src {down} | dest {down}))")
+    if len(conditions) > _MAX_CONDITIONS:
+        conditions[_MAX_CONDITIONS:] = ["…"]
+    return " | ".join([*conditions, f"({spec.text})"])
 
 
 def _failover_finding(spec: Spec, trace: SpecTrace) -> Draft:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.causes import Causes
     from momlint.analysers.routed.diagnosis.exemptions import RoutedExemptions
     from momlint.analysers.routed.diagnosis.failure_impact import FailureImpact
+    from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
     from momlint.analysers.routed.diagnosis.recovery_facts import RecoveryFacts
     from momlint.analysers.routed.flooding.queries import ConvergenceCheck
     from momlint.analysers.routed.overlay.form import Overlay
@@ -65,6 +66,18 @@ class CheckContext(EngineResults):
         from momlint.analysers.routed.diagnosis.exemptions import RoutedExemptions
 
         return RoutedExemptions(self)
+
+    @cached_property
+    def latencies(self) -> BudgetedLatencies | None:
+        """Return the latencies of the routes that have a budget, or None if there are none or they are unknown."""
+        if not self.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
+            return None
+        if all(topic.max_latency_ms is None for topic in self.topology.topics):
+            return None
+        from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
+
+        latencies = BudgetedLatencies(self)
+        return latencies if latencies.pairs.size else None
 
     @cached_property
     def lost_after_failover(self) -> NDArray[np.int64]:

@@ -15,7 +15,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.diagnosis.evidence import EngineResults
 from momlint.analysers.routed.overlay.following import MessagePath, live_arc, walk
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.latency import Timings, timings
@@ -25,6 +25,7 @@ from momlint.base.decimals import decimal_of, written
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import RelatedDraft
+from momlint.topology.resolved import Topology
 
 
 class TopicPairs(NamedTuple):
@@ -39,7 +40,7 @@ class TopicPairs(NamedTuple):
     pair: NDArray[np.int64]
 
 
-def subscriptions(context: CheckContext, topics: NDArray[np.bool_]) -> TopicPairs:
+def subscriptions(context: EngineResults, topics: NDArray[np.bool_]) -> TopicPairs:
     """Return the subscriptions of the topics selected by the boolean mask `topics`."""
     keys = context.overlay.keys
     needs = context.needs
@@ -57,16 +58,18 @@ def subscriptions(context: CheckContext, topics: NDArray[np.bool_]) -> TopicPair
     return TopicPairs(topic_of[order], np.concatenate([pair for _, pair in parts])[order])
 
 
-def timed(context: CheckContext, pairs: NDArray[np.int64], overlay: Overlay | None = None) -> Timings:
+def timed(
+    context: EngineResults, pairs: NDArray[np.int64], overlay: Overlay | None = None, *, with_brokers: bool = True
+) -> Timings:
     """Return the hop counts and latencies of the distinct `pairs` (``source * n + dest``), allowing for failover.
 
     Nothing is delivered in a colour whose failures are unknown. Pass `overlay` to use only the first colours of the
-    context.
+    context. Without `with_brokers`, only links take time.
     """
     overlay_used = context.overlay if overlay is None else overlay
     unknown = without(np.arange(overlay_used.colours), context.all_colours.astype(np.int64))
     source, dest = overlay_used.keys.split_pair(pairs)
-    processing = [broker.processing_ms for broker in context.topology.brokers]
+    processing = [broker.processing_ms if with_brokers else 0.0 for broker in context.topology.brokers]
     takeover = context.topology.takeover
     if context.ask.spread is not None:
         parts = context.ask.spread.timings(
@@ -92,20 +95,24 @@ class Split(NamedTuple):
         return self.links + self.brokers
 
 
+def latency_of(topology: Topology, overlay: Overlay, colour: int, path: MessagePath) -> Split:
+    """Return the latency of one path."""
+    links = Fraction(0)
+    for at, to in pairwise(path.brokers):
+        arc = live_arc(overlay, colour, at, to)
+        links += decimal_of(overlay.arc_latency[arc]) if arc is not None else 0
+    return Split(links, sum((decimal_of(topology.brokers[at].processing_ms) for at in path.brokers), Fraction(0)))
+
+
 def replayed(
-    context: CheckContext, colour: int, source: int, dest: int, expected: Fraction
+    context: EngineResults, colour: int, source: int, dest: int, expected: Fraction
 ) -> tuple[MessagePath, Split]:
     """Replay one message and return its path and latency.
 
     Raises `ReplayError` if it does not arrive in exactly `expected` milliseconds.
     """
     path = walk(context.overlay, colour, source, dest)
-    links = Fraction(0)
-    for at, to in pairwise(path.brokers):
-        arc = live_arc(context.overlay, colour, at, to)
-        links += decimal_of(context.overlay.arc_latency[arc]) if arc is not None else 0
-    brokers = sum((decimal_of(context.topology.brokers[at].processing_ms) for at in path.brokers), Fraction(0))
-    split = Split(links, brokers)
+    split = latency_of(context.topology, context.overlay, colour, path)
     if path.end != "arrived" or split.total != expected:
         raise ReplayError(
             f"the message from {context.name(source)} to {context.name(dest)} takes {written(split.total)} ms "
@@ -114,7 +121,7 @@ def replayed(
     return path, split
 
 
-def failover_entries(context: CheckContext, colour: int, home: tuple[int, int]) -> list[RelatedDraft]:
+def failover_entries(context: EngineResults, colour: int, home: tuple[int, int]) -> list[RelatedDraft]:
     """Return the location of each ``takeover`` entry that moves an end of the pair `home` in `colour`."""
     return [
         RelatedDraft(

@@ -124,7 +124,7 @@ def planned_colours(topology: Topology, most: int = MAX_COLOURS, *, named: bool 
     numbers = _free_names(frozenset(taken))
     for failure in tolerated(links, brokers, tolerate, groups):
         if failure not in known:
-            name = _name_of(topology, failure, taken) if named else next(numbers)
+            name = name_of_failure(topology, failure, taken) if named else next(numbers)
             taken.add(name)
             colours.append(PlannedColour(name, failure))
     return colours
@@ -135,7 +135,7 @@ def has_named_colours(topology: Topology) -> bool:
     return topology.colours_declared and any(not colour.name.isdigit() for colour in topology.colours)
 
 
-def _name_of(topology: Topology, failure: FailedElements, taken: set[str]) -> str:
+def name_of_failure(topology: Topology, failure: FailedElements, taken: set[str]) -> str:
     """Name a colour after its failed links and brokers. Append a number if the name is taken."""
     parts = [topology.links[link].id for link in failure.links]
     parts += [topology.brokers[broker].id for broker in failure.brokers]

@@ -212,7 +212,6 @@ def failures_yaml(
     The section contains ``tolerate``, the planned colours, the rows of `table` (or a reference to `file`) and
     ``takeover``. Raise `UsageError` if the name of a failed element is ambiguous (see `failure_names`).
     """
-    colours = [colour.name for colour in planned]
     yield "failures:\n"
     if topology.tolerate is not None:
         groups = f", groups: {topology.tolerate.groups}" if topology.tolerate.groups else ""
@@ -221,17 +220,25 @@ def failures_yaml(
     if with_colours:
         yield f"  {key}:\n"
         yield from (f"    {entry}\n" for entry in colour_entries(topology, planned))
-    if file is not None:
-        yield f"  recovery: {{file: {yaml_name(file)}}}\n"
-    elif table is not None:
-        brokers = [broker.id for broker in topology.brokers]
-        yield from _yaml_rows(table, brokers, colours, uses_except(table, form), key)
+    yield from recovery_yaml(topology, planned, table, file, form)
     if topology.takeover:
         pairs = (
             f"{yaml_name(topology.brokers[failed].id)}: {_takeover_entry(topology, targets)}"
             for failed, targets in topology.takeover.items()
         )
         yield f"  takeover: {{{', '.join(pairs)}}}\n"
+
+
+def recovery_yaml(
+    topology: Topology, planned: Sequence[PlannedColour], table: RecoveryTable | None, file: str | None, form: Form
+) -> Iterator[str]:
+    """Yield the text of the ``recovery`` entry of `failures_yaml`."""
+    colours, key = [colour.name for colour in planned], scenario_key(topology)
+    if file is not None:
+        yield f"  recovery: {{file: {yaml_name(file)}}}\n"
+    elif table is not None:
+        brokers = [broker.id for broker in topology.brokers]
+        yield from _yaml_rows(table, brokers, colours, uses_except(table, form), key)
 
 
 def colour_entries(topology: Topology, planned: Sequence[PlannedColour]) -> list[str]:

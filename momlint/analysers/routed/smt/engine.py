@@ -86,6 +86,13 @@ class SmtEngine:
         failed = distinct(np.concatenate(keys)) if keys else np.zeros(0, np.int64)
         return Refuted(failed) if len(failed) else QueryProved()
 
+    def is_satisfiable(self, script: str) -> bool | QueryUndecided:
+        """Return whether a script has a model."""
+        try:
+            return open_session(self._solver, script, self._limits()).find() is not None
+        except GaveUp as reason:
+            return QueryUndecided(str(reason))
+
     def survey(
         self, overlay: Overlay, elements: Elements, asked: Sequence[int], guesses: Survey = ()
     ) -> Survey | QueryUndecided:

@@ -61,10 +61,11 @@ def render(
     colours: Sequence[str] = (),
     title: str = "",
     cores: bool = True,
+    budgets: Sequence[RoutingQuery] = (),
 ) -> str:
     """Render a query as an SMT-LIB 2 script with one check-sat per destination.
 
-    The query holds if all are unsat.
+    The query holds if all are unsat. An ``arrive`` query may be followed by `budgets`, each of under n - 1 hops.
 
     `brokers` and `colours` give the names by id for the comments, and `title` is a one-line heading. With `cores`,
     assertions are named so that an unsat core lists the routing entries that the proof needs: ``hop_2_to_5``,
@@ -72,10 +73,17 @@ def render(
     `ValueError` for a missing hop bound.
     """
     names = CommentNames(brokers, colours, _comment(title) or "broker network")
-    script = template(template_of(question, overlay.n))
     encode = cuts if question.kind == "connected" else walks
-    sections = list(encode(overlay, question, together=False))
-    return script.render(sections=sections, brokers=range(overlay.n), names=names, named=cores)
+    return "".join(
+        template(template_of(query, overlay.n)).render(
+            sections=list(encode(overlay, query, together=False)),
+            brokers=range(overlay.n),
+            names=names,
+            named=cores,
+            has_parts=bool(budgets),
+        )
+        for query in (question, *budgets)
+    )
 
 
 def sections_of(overlay: Overlay, question: RoutingQuery) -> Iterator[EntryGraph | PathScript | CutScript]:

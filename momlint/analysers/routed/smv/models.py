@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.questions.question import RoutingQuery
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
 
 #: The maximum number of branches in the flat `case` of a literal model. A larger model is unusable.
@@ -66,12 +67,14 @@ def render_overlay(
     super_paths: NDArray[np.bool_] | None = None,
     loops: bool = True,
     specs: Sequence[OwnSpec] = (),
+    budgets: Sequence[RoutingQuery] = (),
+    spec_colours: int | None = None,
 ) -> str:
     """Render the model of a message's path, with a ``colour`` variable if there are colours.
 
     The model specifies that every required pair delivers. Unless `all_pairs`, it lists only super-paths: paths that are
     not part of a longer one. With `loops`, it specifies that no message revisits a broker. The applicable `specs` are
-    appended.
+    appended, for the first `spec_colours` colours if that is set. Each of `budgets` limits the hops of its pairs.
 
     `super_paths` is an optional precomputed bool[P] mask that must be valid in every colour. `literal` writes all
     tables in full as one flat `case`, and raises `UsageError` above `MAX_BRANCHES` branches.
@@ -96,6 +99,9 @@ def render_overlay(
         ]
     with_topics = any(isinstance(atom, VariableIn) and atom.variable == "topic" for atom in atomic)
     states = sorted({atom.broker for atom in atomic if isinstance(atom, BrokerUp)})
+    spec_scope = [] if literal else ["loc = src"]
+    if spec_colours is not None and spec_colours < overlay.colours:
+        spec_scope.append(model.one_of_colours(range(spec_colours)))
     return template("overlay.smv.j2").render(
         **model.common(),
         literal=literal,
@@ -115,7 +121,12 @@ def render_overlay(
         note=note,
         arrivals=[model.arrival(arrival, literal=literal) for arrival in arrivals],
         loops=loop_specs,
-        own=[line(writer, "" if literal else "loc = src") for line in spec_lines],
+        budgets=[
+            model.arrival(arrival, literal=literal, hops=budget.bound)
+            for budget in budgets
+            for arrival in model.arrivals_between(budget.sources, budget.dests)
+        ],
+        own=[line(writer, " & ".join(spec_scope)) for line in spec_lines],
     )
 
 
@@ -355,6 +366,11 @@ class SmvPathModel:
         source, dest = overlay.pair_source, overlay.pair_dest
         if mask is not None:
             source, dest = source[mask], dest[mask]
+        return self.arrivals_between(source, dest)
+
+    def arrivals_between(self, source: NDArray[np.int32], dest: NDArray[np.int32]) -> list[ArrivalSpec]:
+        """Like `arrivals`, for the pairs in two parallel arrays."""
+        overlay = self.overlay
         down = [np.flatnonzero(overlay.failed_broker[:, broker]).tolist() for broker in range(overlay.n)]
         return [
             ArrivalSpec(sender, receiver, tuple(sorted({*down[sender], *down[receiver]})))
@@ -373,11 +389,12 @@ class SmvPathModel:
         """Return the condition ``colour = c`` or ``colour in {c, …}``."""
         return one_of("colour", [self.symbols.colours[colour] for colour in colours])
 
-    def arrival(self, one: ArrivalSpec, *, literal: bool = False) -> str:
-        """Return the CTL specification that a pair's message arrives."""
+    def arrival(self, one: ArrivalSpec, *, literal: bool = False, hops: int | None = None) -> str:
+        """Return the CTL specification that a pair's message arrives, within `hops` if that is set."""
+        eventually = "AF" if hops is None else f"ABF 0..{hops}"
         source, dest = self.symbols.brokers[one.source], self.symbols.brokers[one.dest]
         goal = f"src = {source} & dest = {dest} & loc = {dest}" if literal else f"loc = {dest}"
-        return f"(src = {source} & dest = {dest} & loc = {source}{self.exempt(one)}) -> AF ({goal})"
+        return f"(src = {source} & dest = {dest} & loc = {source}{self.exempt(one)}) -> {eventually} ({goal})"
 
     def needed(self) -> list[tuple[str, str]]:
         """Return the required broker pairs as `case` branches: (condition on `src`, condition on `dest`)."""
@@ -425,6 +442,8 @@ def _declared_specs(
         if where == model:
             formulas.append(formula)
             lines.append(_Line(heading, "SPEC" if spec.logic == "ctl" else "LTLSPEC", formula))
+        else:
+            lines.append(_Line(heading, "", None, f"it needs --model {'walk' if where == 'overlay' else where}"))
     return formulas, lines
 
 

@@ -175,9 +175,14 @@ def _lines(loaded: LoadedTopology, topology: Topology, coverage: Covered) -> Ite
         for number, row in enumerate(topology.recovery_rows):
             yield lines.row(number, row.destination), (number, row.destination) in coverage.rows
     else:
+        # A pattern counts once, and is covered if any of its routes is.
+        written: dict[object, tuple[int, int]] = {}
         for number, static_route in enumerate(topology.table_rows):
-            for dest in static_route.destinations:
-                yield lines.row(number, dest), (number, dest) in coverage.rows
+            for dest, position in zip(static_route.destinations, static_route.destination_index, strict=True):
+                if (static_route.place, position) not in written or (number, dest) in coverage.rows:
+                    written[static_route.place, position] = number, dest
+        for entry in written.values():
+            yield lines.row(*entry), entry in coverage.rows
     for link in range(len(topology.links)):
         yield lines.link(link), link in coverage.links
     for colour in range(len(topology.colours)):

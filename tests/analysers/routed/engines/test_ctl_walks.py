@@ -13,8 +13,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.moves import moves
+from momlint.analysers.routed.smt.engine import SmtEngine
+from momlint.analysers.routed.smt.specifications import violation_script
 from momlint.analysers.routed.smv.models import OwnSpec, render_overlay
 from momlint.analysers.routed.specs import decide_spec
+from momlint.analysers.temporal.reading import read_spec
 from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
 from momlint.solving.nusmv import run
@@ -137,6 +141,8 @@ def check_against_definition(
     answer = decide_spec(overlay, names, content, logic)  # type: ignore[arg-type]
     assert not isinstance(answer, SpecError), (content, answer)
     assert isinstance(answer, SpecTrue if not failing else SpecFalse), (content, answer, failing[:1])
+    script = violation_script(overlay, names, moves(overlay), read_spec(names, content, logic)[0])
+    assert SmtEngine().is_satisfiable(script) == bool(failing), content
     if isinstance(answer, SpecFalse):
         trace = answer.trace
         # The trace starts at the first failure by colour, source, destination and topic.

@@ -1,0 +1,76 @@
+"""Builds MOM506, for a failure scenario that leaves no path between a working publisher and a working subscriber."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from momlint.base.phrasing import counted, listed, phrase
+from momlint.findings import Affected, Draft, Witness
+from momlint.topology.resolved import Colour
+
+#: The message describes this many groups of routes, and counts the rest.
+_MAX_GROUPS = 3
+
+
+class CutRoutes(NamedTuple):
+    """The routes of a topic from some publishers to one subscriber. `topic` is None if there are no topics."""
+
+    topic: str | None
+    publishers: tuple[str, ...]
+    subscriber: str
+
+
+def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
+    """Return the finding for a colour that cuts at least one route."""
+    groups = _grouped(cuts)
+    clauses = [
+        phrase(
+            "subscriber-cut-off" if len(subscribers) == 1 else "subscribers-cut-off",
+            subscribers=listed(subscribers),
+            topics=listed(topics) or phrase("any-message"),
+            publishers=listed(publishers),
+        )
+        for (publishers, subscribers), topics in [*groups.items()][:_MAX_GROUPS]
+    ]
+    if len(groups) > _MAX_GROUPS:
+        clauses.append(phrase("more-routes-cut"))
+    publishers_of: dict[str, set[tuple[str, ...]]] = {}
+    for cut in cuts:
+        publishers_of.setdefault(cut.subscriber, set()).add(cut.publishers)
+    pairs = sum(len(set().union(*publishers)) for publishers in publishers_of.values())
+    return Draft(
+        "MOM506",
+        colour.place.key,
+        cut_message(colour.name, clauses),
+        help="add a link around this failure, or accept the cut with `# momlint: ignore[MOM506]` on this line",
+        label=f"leaves no path for {counted(pairs, 'pair')} of working brokers",
+        witness=Witness(colour=colour.name),
+        affected=Affected(tuple(dict.fromkeys(cut.topic for cut in cuts if cut.topic is not None)), pairs),
+        data={
+            "colour": colour.name,
+            "publishers": tuple(dict.fromkeys(name for publishers, _ in groups for name in publishers)),
+            "subscribers": tuple(publishers_of),
+        },
+    )
+
+
+def cut_message(colour: str, clauses: Sequence[str]) -> str:
+    """Return the message for a colour, from the clauses that describe its cuts."""
+    cuts, *others = clauses
+    for clause in others:
+        cuts = phrase("both-cuts", first=cuts, second=clause)
+    return phrase("scenario-cuts-routes", colour=colour, cuts=cuts)
+
+
+def _grouped(cuts: Iterable[CutRoutes]) -> dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]]:
+    """Return the topics of each group of publishers and subscribers between which every route is cut."""
+    subscribers_of: dict[tuple[str | None, tuple[str, ...]], dict[str, None]] = {}
+    for topic, publishers, subscriber in cuts:
+        subscribers_of.setdefault((topic, publishers), {})[subscriber] = None
+    groups: dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]] = {}
+    for (topic, publishers), subscribers in subscribers_of.items():
+        topics = groups.setdefault((publishers, tuple(subscribers)), [])
+        if topic is not None:
+            topics.append(topic)
+    return groups

@@ -1,0 +1,103 @@
+"""Measure the routes that have a latency budget, and find those whose links state no latency."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.diagnosis.evidence import EngineResults
+from momlint.analysers.routed.diagnosis.timing import subscriptions, timed
+from momlint.analysers.routed.overlay.latency import Timings
+from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.topology.resolved import Topic
+
+
+class BudgetedLatencies:
+    """The latencies of the topics that have ``max_latency_ms``, in every colour.
+
+    `pairs` holds their distinct broker pairs, and `pair_of` the position in it of each subscription in `wanted`.
+    """
+
+    def __init__(self, context: EngineResults) -> None:
+        self._context = context
+        has_budget = [topic.max_latency_ms is not None for topic in context.topology.topics]
+        self.wanted = subscriptions(context, np.array(has_budget, np.bool_))
+        self.pairs, self.pair_of = np.unique(self.wanted.pair, return_inverse=True)
+
+    @cached_property
+    def timings(self) -> Timings:
+        """Return the hops and latencies of `pairs`."""
+        return timed(self._context, self.pairs)
+
+    @cached_property
+    def worst(self) -> WorstLatencies:
+        """Return the highest latency of each of `pairs`."""
+        return _worst(self.timings)
+
+    def slowest_ms(self) -> float:
+        """Return the highest latency of any message that arrives."""
+        return float(int(self.worst.values[-1]) * self.timings.delays.unit) if len(self.worst.values) else 0.0
+
+    def unmeasured_topics(self) -> list[Topic]:
+        """Return the topics whose messages arrive without passing any stated latency."""
+        topology = self._context.topology
+        unmeasured = self._topics_of(self.worst.rank >= 0) - self._topics_of(_takes_time(self.worst))
+        if unmeasured:  # A link may state a latency of 0.
+            unmeasured -= self._topics_over([link.has_latency for link in topology.links])
+        return [topology.topics[index] for index in sorted(unmeasured)]
+
+    def lacks_a_latency(self) -> bool:
+        """Return whether a route crosses a link that states no latency."""
+        return bool(self._topics_over([not link.has_latency for link in self._context.topology.links]))
+
+    def _topics_over(self, is_marked: Sequence[bool]) -> set[int]:
+        """Return the topics that cross a marked link in some colour. Those take time if only such links do."""
+        if not any(is_marked):
+            return set()
+        overlay = self._context.overlay
+        marked = replace(overlay, arc_latency=np.array(is_marked, np.float64)[overlay.arc_link])
+        return self._topics_of(_takes_time(_worst(timed(self._context, self.pairs, marked, with_brokers=False))))
+
+    def _topics_of(self, is_selected: NDArray[np.bool_]) -> set[int]:
+        return set(self.wanted.topic[is_selected[self.pair_of]].tolist())
+
+
+class WorstLatencies(NamedTuple):
+    """The worst-case latency of each pair.
+
+    `rank` (int64[P]) indexes the sorted `values` (integer units), or is -1 if the pair never delivers. `colour`
+    (int64[P]) is the first colour with that latency.
+    """
+
+    values: NDArray[Any]
+    rank: NDArray[np.int64]
+    colour: NDArray[np.int64]
+
+
+def _worst(timings: Timings) -> WorstLatencies:
+    """Return each pair's highest latency over the colours that use its normal path and those that differ."""
+    # Collect the candidates: each pair's normal path, and its path in each colour that differs.
+    as_base = np.flatnonzero((timings.hops != NEVER) & (timings.first_as_base < timings.colours))
+    other = np.flatnonzero(timings.colour_hops != NEVER)
+    pair = np.concatenate((as_base, timings.pair[other]))
+    colour = np.concatenate((timings.first_as_base[as_base], timings.colour[other].astype(np.int64)))
+    latency = np.concatenate((timings.latency[as_base], timings.colour_latency[other]))
+    values, rank = np.unique(latency, return_inverse=True)
+    # Keep the slowest candidate of each pair.
+    order = np.lexsort((colour, -rank, pair))
+    pair, colour, rank = pair[order], colour[order], rank[order]
+    first = np.flatnonzero(np.concatenate(([True], pair[1:] != pair[:-1]))) if pair.size else np.zeros(0, np.intp)
+    ranks = np.full(timings.source.size, -1, np.int64)
+    colours = np.zeros(timings.source.size, np.int64)
+    ranks[pair[first]] = rank[first]
+    colours[pair[first]] = colour[first]
+    return WorstLatencies(values, ranks, colours)
+
+
+def _takes_time(worst: WorstLatencies) -> NDArray[np.bool_]:
+    return worst.rank >= int(np.searchsorted(worst.values, 0, "right"))

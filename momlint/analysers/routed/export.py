@@ -1,0 +1,51 @@
+"""Prepare a routed topology for ``momlint render``: its hop budgets, and the failures under which they must hold."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.questions.question import RoutingQuery
+from momlint.analysers.routed.recovery.colours import FailedElements, groups_of, name_of_failure, tolerated
+from momlint.analysers.routed.recovery.implied import implied_failures
+from momlint.topology.resolved import Colour, Topology
+
+
+def with_budget_failures(topology: Topology) -> Topology:
+    """Append a colour for each undeclared failure under which ``check`` measures the hop budgets."""
+    if all(topic.max_hops is None for topic in topology.topics):
+        return topology
+    failures = implied_failures(topology).failures
+    if not failures:
+        return topology
+    colours = [*topology.colours] if topology.colours_declared else [Colour("none", topology.place)]
+    taken = {colour.name for colour in colours}
+    for failure in failures:
+        name = name_of_failure(topology, failure, taken)
+        taken.add(name)
+        colours.append(Colour(name, topology.place, failure.links, failure.brokers))
+    return replace(topology, colours=colours, colours_declared=True)
+
+
+def has_tolerated_colours(topology: Topology) -> bool:
+    """Return whether each failure that ``tolerate`` covers has a colour."""
+    if topology.tolerate is None:
+        return True
+    declared = {FailedElements(colour.failed_links, colour.failed_brokers) for colour in topology.colours}
+    failures = tolerated(len(topology.links), len(topology.brokers), topology.tolerate, groups_of(topology))
+    return all(failure in declared for failure in failures if any(failure))
+
+
+def hop_budgets(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
+    """Return a query for each value of ``max_hops``. No path that arrives can exceed n - 1 hops."""
+    bounds = {topic.max_hops for topic in topology.topics if topic.max_hops is not None}
+    colours = np.arange(overlay.colours, dtype=np.int32)
+    queries = []
+    for bound in sorted(bound for bound in bounds if bound < overlay.n - 1):
+        needs = Needs.of(overlay.n, [topic for topic in topology.topics if topic.max_hops == bound])
+        sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(needs.pairs))
+        queries.append(RoutingQuery("arrive-within", sources, dests, colours, bound))
+    return queries

@@ -1,0 +1,33 @@
+"""Names the requirements of a topology that a rendered model does not check."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from momlint.topology import Topology
+
+_COMMENT_SIGNS = {"smv": "--", "smt2": ";"}
+
+
+def with_omissions(text: str, language: str, topology: Topology, covered: Collection[str]) -> str:
+    """Add a comment to a model's heading that lists the declared keys which are not `covered`."""
+    topics, tolerate = topology.topics, topology.tolerate
+    declared = {
+        "delivery of topics": bool(topics),
+        "max_hops": any(topic.max_hops is not None for topic in topics),
+        "max_latency_ms": any(topic.max_latency_ms is not None for topic in topics),
+        "durable": any(topic.durable for topic in topics),
+        "tolerate": tolerate is not None and (tolerate.has_failures or tolerate.restarts or tolerate.domain_counts),
+        "takeover": bool(topology.takeover),
+        "specs": bool(topology.specs),
+        "availability of stores": bool(topology.clusters) and topology.may_lose_brokers,
+        **{section: section in topology.section_places for section in ("pubsub", "delivery")},
+    }
+    omitted = [key for key, is_declared in declared.items() if is_declared and key not in covered]
+    if not omitted:
+        return text
+    heading, _, body = text.partition("\n")
+    note = f"Omitted in whole or in part: {', '.join(omitted)}. `momlint check` covers every requirement."
+    return f"{heading}\n{_COMMENT_SIGNS[language]} {note}\n{body}"

@@ -1,0 +1,85 @@
+"""Lets one finding about outdated recovery tables stand for the faults that planning them again removes.
+
+Those faults become hidden findings, so they still decide the verdict.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import counted
+from momlint.findings import Finding, Related, Severity, Span
+from momlint.lint.selection import FindingFilter, with_severity
+from momlint.topology.files import is_address
+
+if TYPE_CHECKING:
+    from momlint.topology.load import LoadedTopology
+
+
+def with_outdated_tables(findings: list[Finding], loaded: LoadedTopology, selection: FindingFilter) -> list[Finding]:
+    """Return the findings of a topology that has planned tables. Tables without a fault need no new plan."""
+    outdated = next((finding for finding in findings if finding.reason == "outdated-tables"), None)
+    if outdated is None or selection.hides(outdated):
+        return findings
+    options, planned = selection.options, _PlannedText(loaded)
+    faults, others = [], []
+    for finding in findings:
+        if finding is outdated:
+            continue
+        is_superseded = outdated.code in options.yields_to(finding.code) or planned.is_cause_of(finding)
+        if is_superseded and not selection.hides(finding):
+            faults.append(with_severity(finding, options.severities))
+        else:
+            others.append(finding)
+    if all(fault.severity is Severity.NOTE for fault in faults):
+        return [*others, *faults]
+    return [*others, _summary(outdated, faults, loaded), *(replace(fault, is_hidden=True) for fault in faults)]
+
+
+def _summary(outdated: Finding, faults: Sequence[Finding], loaded: LoadedTopology) -> Finding:
+    """Give the finding the severity of the worst fault, and show that fault. A lost message comes first."""
+    assert loaded.topology is not None
+    worst = min(faults, key=lambda fault: (fault.severity.rank, fault.witness is None, fault.sort_key))
+    command = ["momlint", "plan", "--in-place", loaded.source.file]
+    if len(loaded.source.documents) > 1:
+        command += ["--topology", loaded.topology.name]
+    if (tables := loaded.topology.recovery_file) is not None:
+        command += ["--output", tables]
+        if is_address(tables):
+            command += ["--spark", "MASTER"]
+        elif os.path.isdir(tables):
+            command += ["--jobs", "auto"]
+    return replace(
+        outdated,
+        severity=worst.severity,
+        label=f"this causes {counted(len(faults), 'finding')}, which `--ignore {outdated.code}` shows",
+        help=f"run `{shlex.join(command)}`, which replaces every recovery route",
+        related=(Related(worst.file, worst.span, f"{worst.message} ({worst.code})"),),
+        witness=worst.witness,
+    )
+
+
+class _PlannedText:
+    """The parts of a topology that ``plan`` has written: the recovery tables and the scenarios that it added."""
+
+    def __init__(self, loaded: LoadedTopology) -> None:
+        topology = loaded.topology
+        assert topology is not None
+        assert topology.planned is not None
+        colours = (colour.place for colour in topology.colours if colour.name in topology.planned.scenarios)
+        self._spans = [loaded.locate(place)[:2] for place in (topology.planned.tables, *colours)]
+        self._file = topology.recovery_file
+
+    def is_cause_of(self, finding: Finding) -> bool:
+        """Return whether a finding concerns only this text, as an unknown name does. A loop is reported anyway."""
+        locations = [(finding.file, finding.span), *((related.file, related.span) for related in finding.related)]
+        return not finding.meaning.refutes and all(self._contains(*location) for location in locations)
+
+    def _contains(self, file: str, span: Span) -> bool:
+        return file == self._file or any(
+            file == planned_file and planned.start <= span.start <= planned.end for planned_file, planned in self._spans
+        )

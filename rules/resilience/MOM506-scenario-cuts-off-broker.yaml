@@ -1,0 +1,39 @@
+code: MOM506
+id: scenario-cuts-off-broker
+title: A failure scenario cuts off a working publisher or subscriber
+severity: warning
+since: "0.4.0"
+verdict:
+  fault: scenario without a path
+  faults: scenarios without a path
+  doubts: [fault-tolerance]
+  acceptable: true
+  obstacle: a failure scenario cuts off a working broker
+  withdrawn_by: [more-routes]
+why: >-
+  Both ends of a required route are up in the scenario, but no chain of working links joins them. No routing can deliver
+  its messages. A route whose own broker is down gets no warning. MOM502 reports the scenario instead if `tolerate`
+  covers it, and MOM503 if it leaves no route at all.
+remedy: >-
+  Add a link or a standby address around the failure. If you expect the cut, ignore this rule for the scenario. The
+  verdict can then be `Proved`, and it names the exempt routes.
+mend: >-
+  No automatic fix: momlint cannot know which links you can add.
+bad: |
+  momlint: 1
+  brokers: [oslo, bern, riga]
+  links: [[oslo, bern], [bern, riga], [riga, oslo]]
+  topics:
+    prices: {publishers: [oslo], subscribers: [bern, riga]}
+  colours:
+    green: []
+    red: [oslo--bern, bern--riga]
+good: |
+  momlint: 1
+  brokers: [oslo, bern, riga]
+  links: [[oslo, bern], [bern, riga], [riga, oslo]]
+  topics:
+    prices: {publishers: [oslo], subscribers: [bern, riga]}
+  colours:
+    green: []
+    red: [oslo--bern]

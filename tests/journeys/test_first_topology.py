@@ -1,0 +1,58 @@
+"""Edits that a new user makes in the README's topology file."""
+
+import re
+
+import pytest
+
+import momlint
+from tests.support.paths import CHECKOUT
+
+FILE = CHECKOUT / "examples/first/topology.yaml"
+FIRST = FILE.read_text()
+WITHOUT_FAILURES = FIRST.partition("colours:")[0]
+
+
+@pytest.mark.parametrize(
+    ("text", "is_warned", "is_assumed"),
+    [
+        (FIRST, False, True),
+        (FIRST.replace(", latency_ms: 12", ""), True, True),
+        (FIRST.replace("latency_ms: 12", "latency_ms: 0"), False, True),
+        (FIRST.replace("subscribers: [bern, riga]", "subscribers: [bern]"), False, True),
+        (WITHOUT_FAILURES.replace("subscribers: [bern, riga]", "subscribers: [bern]"), True, True),
+        (WITHOUT_FAILURES.replace("subscribers: [bern, riga]", "subscribers: [riga]"), False, False),
+    ],
+    ids=["some", "none", "zero", "only on a detour", "only off the route", "all on the route"],
+)
+def test_a_budget_needs_latencies_on_its_routes(text, is_warned, is_assumed):
+    report = momlint.check_text(text)
+    assert [finding.code for finding in report.findings] == ["MOM603"] * is_warned
+    assert report.verdict.status == ("not-proved" if is_warned else "proved")
+    assert ("missing-latencies" in dict(report.verdict.assumptions)) == is_assumed
+
+
+def test_the_verdict_and_a_trace_show_milliseconds(run):
+    assert "take at most 12 ms" in run("check", str(FILE)).out
+    assert run("trace", str(FILE), "--from", "oslo", "--to", "riga").out.endswith(", in 12 ms\n")
+
+
+def test_a_formula_that_fails_for_a_failed_broker_gets_one_that_z3_confirms():
+    (finding,) = momlint.check_text(FIRST + 'specs: [{ctl: "AF loc = dest"}]').findings
+    assert "`riga` is down in `blue`" in finding.label
+    (formula,) = re.findall("`(.*)`", finding.help)
+    report = momlint.check_text(FIRST + f'specs: [{{ctl: "{formula}"}}]')
+    assert (report.verdict.status, report.proof.decided_twice) == ("proved", report.proof.questions)
+
+
+def test_the_help_for_a_missing_standby_works():
+    text = FIRST.replace("single-link", "single-broker") + "  takeover: {riga: bern%s}"
+    entries = ""
+    for _ in ("oslo", "bern"):
+        (finding,) = momlint.check_text(text % entries).findings
+        entries += ", " + re.search("as in `(.*?)`", finding.help)[1]
+    assert momlint.check_text(text % entries).verdict.status == "proved"
+
+
+def test_a_required_availability_points_to_the_report():
+    (finding,) = momlint.check_text(FIRST.replace("max_latency_ms: 20", "min_availability: 0.99")).findings
+    assert "--report availability" in finding.help

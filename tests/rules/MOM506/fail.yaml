@@ -1,0 +1,9 @@
+momlint: 1
+brokers: [oslo, bern, riga]
+links: [[oslo, bern], [bern, riga], [riga, oslo]]
+topics:
+  prices: {publishers: [oslo], subscribers: [bern, riga]}
+colours:
+  green: []
+  red: [oslo--bern, bern--riga]
+# expect: MOM506 8:3-8:6
