@@ -8,7 +8,7 @@ from typing import Final, Literal, NamedTuple
 
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrases_in, reason_of
-from momlint.base.spelling import is_near
+from momlint.base.spelling import WORD, differ_in_number, is_near, is_slip
 from momlint.checks.certainty import doubt_about
 from momlint.checks.hops.advertising import path_to, with_advertised
 from momlint.checks.hops.clients import judge_client
@@ -185,7 +185,7 @@ def _may_serve(listener: Listener, dialled: DialledAddress) -> bool:
 
 
 def _hosts(opened: Opened, dialled: DialledAddress) -> dict[str, Broker]:
-    """Return the names that are one typing error from the host. If there are none, return those of all brokers."""
+    """Return the names that are one typing error from the host. For loopback, return those of all brokers."""
     host = dialled.address.host
     _, dot, domain = ("" if is_loopback(host) else host).partition(".")
     near: dict[str, Broker] = {}
@@ -200,8 +200,26 @@ def _hosts(opened: Opened, dialled: DialledAddress) -> dict[str, Broker]:
             raise Unpatchable(f"a broker has the name `{host}`, but on another network or in another namespace")
         labels = [name for name in names if "." not in name]
         qualified = [f"{label}{dot}{domain}" for label in labels]
-        near |= {name: broker for name in (*names, *qualified) if is_near(host, name, 1)}
+        near |= {name: broker for name in (*names, *qualified) if _is_misspelling(host, name)}
         # The aliases of a service lead to the same broker, so they are no further choice.
         own = service.replica_of or service.name
         usual |= dict.fromkeys([f"{own}{dot}{domain}"] if own in labels else qualified, broker)
-    return near if near or dialled.role == "server" else usual
+    if is_loopback(host):
+        return usual
+    if not near:
+        raise Unpatchable(f"`{host}` is no misspelling of a broker's name, so it may mean another broker")
+    return near
+
+
+def _is_misspelling(host: str, name: str) -> bool:
+    """Return whether a host is one typing error from a name, and not its sibling, as ``mq-2`` and ``mq-uk`` may be."""
+    if not is_near(host, name, 1) or differ_in_number(host, name):
+        return False
+    written, meant = WORD.findall(host.lower()), WORD.findall(name.lower())
+    if len(written) != len(meant):
+        return "".join(written) == "".join(meant)
+    is_one_word = len(written) == 1
+    return all(
+        sorted(word) == sorted(other) or is_slip(word, other) or (is_one_word and len(word) != len(other))
+        for word, other in zip(written, meant, strict=True)
+    )

@@ -146,7 +146,6 @@ def _result_of(fix: ValueFix) -> FixResult:
         fix.file,
         {fix.file: fix.data},
         fix.gone,
-        notes=[f"{fix.file}: {fix.warning}"] if fix.warning else [],
         changes=[(fix.file, fix.description)],
         masked=_masked_lines([*fix.before, *fix.after], [fix.file]),
     )

@@ -9,11 +9,13 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from itertools import takewhile
 from typing import Final, NamedTuple
 
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed, phrases_in, reason_of
-from momlint.findings import Finding, Fix
+from momlint.effects.table import kinds
+from momlint.findings import Finding, Fix, Span
 from momlint.fixing.checker import Checker, Snapshot
 from momlint.fixing.dialling import DialledAddress, HostPort, dialled_addresses, replacements
 from momlint.fixing.value_edits import EditableText
@@ -30,7 +32,10 @@ _ACCESS: Final = re.compile(
     r"(?i)pass|secret|token|credential|jaas|sasl|user(?!Operator)|auth|acl|permission|principal|(?:key|trust)store"
 )
 _PLACEMENT: Final = re.compile(r"(?i)affinity|toleration|topologySpread|nodeSelector|disruption|(?<![a-z])rack")
-_DELETION: Final = re.compile(r"(?i)retention|cleanup|delet")
+_STORED_DATA: Final = re.compile(
+    r"(?i)retention|cleanup|delet|expir|(?<![a-z])ttl|max.?(?:age|length)|storage(?![._]?(?:replication|partitions))"
+    r"|persisten|(?:log|data|store).?dir|(?:node|broker|cluster).?id"
+)
 
 
 class ValueFix(NamedTuple):
@@ -41,7 +46,6 @@ class ValueFix(NamedTuple):
     description: str
     before: Sequence[Snapshot]
     after: Sequence[Snapshot]
-    warning: str = ""
 
     @property
     def gone(self) -> list[Finding]:
@@ -128,10 +132,11 @@ class ValueFixer:
             if any(map(reference.search, unmasked(lines))):
                 raise Unpatchable(f"{file} refers to `{written}`, so the name may be needed")
         edit = text.name_edit(finding.span, written, meant)
-        verified = self._verified(finding, text, [edit], f"replace `{written}` with `{meant}`")
-        if _DELETION.search(meant):
-            return verified._replace(warning=f"`{meant}` now takes effect and may delete messages; check its value")
-        return verified
+        lines = next(state.sources[text.file] for state in self._current(text.file) if text.file in state.sources)
+        activated = f"{parent}.{meant} {_value_of(unmasked(lines), finding.span)}"
+        if _STORED_DATA.search(activated) or _has_effect_on_running_system(parent, meant):
+            raise Unpatchable(f"`{meant}` would take effect, and that can move or delete stored messages")
+        return self._verified(finding, text, [edit], f"replace `{written}` with `{meant}`")
 
     def _redirect(self, unit: Unit, state: Snapshot, finding: Finding, wrong: Sequence[DialledAddress]) -> ValueFix:
         """Correct all wrong addresses of one setting, or none."""
@@ -216,6 +221,19 @@ class ValueFixer:
             return EditableText(file, self._checker.read(file, unit, self._contents))
         except OSError as error:
             raise Unpatchable(f"momlint cannot edit {file}") from error
+
+
+def _value_of(lines: Sequence[str], key: Span) -> str:
+    """Return the rest of a key's line, and the lines that are nested in it."""
+    margin = " " * key.start.column
+    nested = takewhile(lambda line: line.startswith(margin) or line.lstrip()[:1] in ("", "#"), lines[key.end.line :])
+    return " ".join([lines[key.end.line - 1][key.end.column - 1 :], *nested])
+
+
+def _has_effect_on_running_system(parent: str, name: str) -> bool:
+    """Return whether ``--base`` compares a field of a custom resource, or a field inside it."""
+    kind = kinds().get(parent.partition(".")[0])
+    return kind is not None and any(name in field.split(".") for row in kind.rows for field in row.fields)
 
 
 def _is_confirmed(dialled: DialledAddress, state: Snapshot) -> bool:

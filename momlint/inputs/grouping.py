@@ -469,7 +469,7 @@ def _folder(deployment: Deployment) -> str:
 
 
 def deployments_named(name: str, deployments: Sequence[Deployment]) -> list[Deployment]:
-    """Return the deployments with this name, or else those with this variant or path.
+    """Return the deployments with this name, or else those with this variant, path or project name.
 
     A name depends on the working directory and on the other deployments, but a variant and the end of a path do not.
     """
@@ -480,9 +480,13 @@ def deployments_named(name: str, deployments: Sequence[Deployment]) -> list[Depl
         paths = (folder, f"{folder}/{stem_of(os.path.basename(deployment.files[0]))}")
         return name == variant or any(f"{path}{colon}{variant}".endswith(f"/{name}") for path in paths)
 
+    def has_project_name(deployment: Deployment) -> bool:
+        _, colon, variant = deployment.name.partition(":")
+        return any(name == f"{package.project_name}{colon}{variant}" for package in deployment.packages)
+
     exact = [deployment for deployment in deployments if deployment.name == name]
     by_member = [led for deployment in deployments if (led := _led_by(name, deployment))]
-    return exact or by_member or [*filter(has_alias, deployments)]
+    return exact or by_member or [*filter(has_alias, deployments)] or [*filter(has_project_name, deployments)]
 
 
 def _led_by(name: str, deployment: Deployment) -> Deployment | None:

@@ -180,6 +180,8 @@ class Package(NamedTuple):
     joined: Joined | None = None
     #: Set if its `services` are read as clients.
     surroundings: Surroundings | None = None
+    #: The name of a Compose project.
+    project_name: str = ""
 
     @property
     def members(self) -> tuple[Package, ...]:

@@ -13,7 +13,8 @@ from momlint.source.template_variables import PLACEHOLDER
 
 #: Replaces the characters of a placeholder, so that its punctuation does not split the address.
 _MASK = "\0"
-_SCHEME = lazy_pattern(r"[A-Za-z\0][A-Za-z0-9+.\0-]*://")
+#: Kafka's prefixes, such as ``SASL_SSL://``, have an underscore.
+_SCHEME = lazy_pattern(r"[A-Za-z\0][A-Za-z0-9_+.\0-]*://")
 #: An IPv6 host such as ``[::1]:1883``. The groups hold the host and the port.
 _BRACKETS = re.compile(r"\[([^\]]*)\](?::(.*))?")
 #: A host up to the first key of its query, such as ``hub:5672/vhost?user=``. A later ``@`` belongs to the query.

@@ -102,13 +102,20 @@ metadata: {name: app, namespace: shop}
 spec:
   containers: [{name: app, image: example/app, envFrom: [{configMapRef: {name: settings}}]}]
 """
+TOPIC = """\
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaTopic
+metadata: {name: orders, namespace: shop, labels: {strimzi.io/cluster: events}}
+spec: {topicName: shop.orders}
+"""
 RESTORED = {
     "port in a URL": (URL, ":5672", ":5673"),
     "management port": (URL, ":5672", ":15672"),
     "host that is also the user": (URL, "@rabbit", "@rabit"),
     "BOM and CRLF": ("\ufeff" + URL.replace("\n", "\r\n"), ":5672", ":5673"),
     "port of its own": (APART, "'5672'", "'5673'"),
-    "host of its own": (APART, "HOST: rabbit", "HOST: queue"),
+    "host of its own": (APART, "HOST: rabbit", "HOST: rabbbit"),
     "listener for the host": (KAFKA, ": kafka:29092", ": kafka:9092"),
     "loopback": (KAFKA.partition("  worker")[0], ": kafka:29092", ": localhost:9092"),
     "advertised port": (KAFKA, "//kafka:29092", "//kafka:29093"),
@@ -134,6 +141,12 @@ DECLINED = {
     "a credential or a grant": (KAFKA, "NUM_PARTITIONS", "SSL_KEY_PASWORD"),
     "is set too": (KAFKA, "PARTITIONS=3", "PARTITIONS=3\n      - KAFKA_NUM_PARTITONS=4"),
     "refers to": (KAFKA, "PARTITIONS=3", "PARTITION=3\n      - NOTE=$$KAFKA_NUM_PARTITION"),
+    "`queue` is no misspelling": (APART, "HOST: rabbit", "HOST: queue"),
+    "`rabbit2` is no misspelling": (APART, "HOST: rabbit", "HOST: rabbit2"),
+    "`mq-uk` is no misspelling": (URL.replace("rabbit:", "mq-us:"), "@mq-us", "@mq-uk"),
+    "`KAFKA_LOG_RETENTION_HOURS` would take effect": (KAFKA, "NUM_PARTITIONS", "LOG_RETENTON_HOURS"),
+    "`config` would take effect": (CLUSTER, "config: {num.partitions: 3}", "conifg:\n      log.retention.hours: 3"),
+    "`topicName` would take effect": (CLUSTER + TOPIC, "topicName", "topicname"),
     "no placement rule": (CLUSTER, "topologyKey", "topolgyKey"),
 }
 
@@ -222,6 +235,22 @@ def test_a_diff_masks_the_secret_of_a_changed_line(run: Run) -> None:
     assert "@rabbit:5672" in ran.out
     assert "hunter" not in ran.out + ran.err
     assert "the diff masks a secret" in ran.err
+
+
+@pytest.mark.parametrize(
+    "environment",
+    [
+        "\n      PIN: plover7713\n      KAFKA_BROKERS: kafka:29092",
+        "\n      - KAFKA_BROKERS=kafka:29092\n      - PIN=plover7713",
+        ' {PIN: plover7713, KAFKA_BROKERS: "kafka:29092"}',
+    ],
+    ids=["mapping", "list", "same line"],
+)
+def test_a_diff_shows_no_other_variable(run: Run, environment: str) -> None:
+    Path("compose.yaml").write_text(KAFKA.partition(" &client")[0] + environment.replace("29092", "29093") + "\n")
+    diff = run("fix", "--diff", ".").out
+    assert "kafka:29092" in diff
+    assert "plover" not in diff
 
 
 @pytest.mark.skipif(shutil.which("patch") is None, reason="needs patch")

@@ -13,6 +13,7 @@ from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.access import Access, reason
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
+from momlint.census import CensusEntry, WorkloadRole
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.drafting.client_entries import with_clients
@@ -32,10 +33,13 @@ from momlint.inputs.lookup import deployments_at
 from momlint.inputs.model import Deployment
 from momlint.inputs.opened import Opened
 from momlint.inputs.opening import open_unit
+from momlint.inputs.overview import census_of
 from momlint.lint.working_links import without_broken_links
 from momlint.network.lowering import Lowered
 from momlint.network.publishing import ReservedTopics
 from momlint.products.mqtt.samples import SAMPLE
+from momlint.products.naming import stem_of
+from momlint.report.census import unchecked_lines
 from momlint.report.masking import mask
 from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
@@ -48,11 +52,6 @@ _ANY_ADDRESS = "any-address"
 _WIDTH = 118
 _UNSAVED = "momlint-init.yaml"
 _INTRODUCTION = "# These flows work today. Remove those that you do not need.\n"
-_EXAMPLE = """\
-# The files show no flow. `momlint inspect` lists the brokers and clients. Require a flow like this:
-# topics:
-#   TOPIC: {publishers: [CLIENT_OR_BROKER], subscribers: [CLIENT_OR_BROKER]}
-"""
 
 
 class _Sections(NamedTuple):
@@ -72,7 +71,7 @@ def requirements(path: str, name: str | None, reading: ReadingOptions) -> None:
     for opened in units or topologies.open_all([path], reading):
         remarks, body = _sections(run, path, opened, deployments)
         if body:
-            documents.append(_header(path, opened, deployments) + remarks + body)
+            documents.append(_header(run, path, opened, deployments) + remarks + body)
     if not documents:
         raise UsageError(f"{path}: found no flow between brokers to require; `momlint inspect` shows the links")
     folder = "the current folder" if _relative(path) is not None else _folder(path)
@@ -84,21 +83,46 @@ def from_brokers(name: str | None, reading: ReadingOptions) -> str | None:
     """Return a topology file for the brokers in the current folder, or None if there are none."""
     run = topologies.run_of([os.curdir], reading)
     deployments, units = _deployments(run, os.curdir, name)
-    units = [opened for opened in units if any(part.brokers for part in topologies_of([opened]))]
-    if not units:
-        return None
+    brokers = [entry for opened in units for entry in census_of(opened) if entry.role is WorkloadRole.BROKER]
+    unread = [*map(mask, unchecked_lines(brokers))]
+    if unread:
+        unread.append("`momlint check` says how to make it readable. Then run `momlint init --force`.")
+    complain(*(f"momlint: note: {line}" for line in unread))
+    readable = [opened for opened in units if any(part.brokers for part in topologies_of([opened]))]
+    if not readable:
+        return _header(run, os.curdir, units[0], deployments) + _comment(unread) if unread else None
+    units = readable
     documents, omissions = [], []
     for opened in units:
         remarks, body = _sections(run, os.curdir, opened, deployments)
         if body:
-            documents.append(_header(os.curdir, opened, deployments) + remarks + body)
+            documents.append(_header(run, os.curdir, opened, deployments) + remarks + body)
         elif remarks and len(units) > 1 and opened.deployment:
             omissions.append(f"# The deployment {_literal(opened.deployment.name)} has no requirements.\n{remarks}")
         else:
             omissions.append(remarks)
     if not documents:
-        return _header(os.curdir, units[0], deployments) + "".join(omissions) + _EXAMPLE
-    return _INTRODUCTION + "---\n".join(documents) + "".join(omissions)
+        return (
+            _header(run, os.curdir, units[0], deployments)
+            + "".join(omissions)
+            + _comment(unread)
+            + _example(census_of(units[0]))
+        )
+    return _INTRODUCTION + "---\n".join(documents) + "".join(omissions) + _comment(unread)
+
+
+def _example(census: Sequence[CensusEntry]) -> str:
+    """Return a comment that lists the brokers and services, and shows how to require a route between them."""
+    brokers, services = (
+        sorted({mask(entry.name) for entry in census if entry.role is role and entry.is_checked})
+        for role in (WorkloadRole.BROKER, WorkloadRole.CLIENT)
+    )
+    lists = [f"{noun}: {listed(names, 30)}." for noun, names in (("Brokers", brokers), ("Services", services)) if names]
+    ends = [*map(_literal, (*services, *brokers))][:2] or ["CLIENT_OR_BROKER"]
+    introduction = _comment(
+        [*lists, "The files show no flow. Require one like this, with your topic and its direction:"]
+    )
+    return f"{introduction}# topics:\n#   TOPIC: {{publishers: [{ends[0]}], subscribers: [{ends[-1]}]}}\n"
 
 
 def _deployments(run: Run, path: str, name: str | None) -> tuple[list[Deployment], list[Opened]]:
@@ -127,18 +151,52 @@ def _relative(path: str) -> str | None:
     return os.path.relpath(os.path.realpath(path), os.path.realpath(os.curdir)) if Access(os.curdir).has(path) else None
 
 
-def _header(path: str, opened: Opened, deployments: Sequence[Deployment]) -> str:
+def _header(run: Run, path: str, opened: Opened, deployments: Sequence[Deployment]) -> str:
     """Return the lines before the sections: the ``deployment`` key, or a comment if a topology file exists."""
     deployment = opened.deployment
     if deployment is None or deployment.described_by is not None:
         return f"# Add them to {opened.source.file}.\n"
-    written = _literal((_relative(path) or os.path.relpath(path, _folder(path))).replace(os.sep, "/"))
-    if len(deployments) > 1:
-        # The name of a variant does not depend on the name of the checkout.
-        variant = deployment.name.partition(":")[2]
-        name = variant if variant and deployments_named(variant, deployments) == [deployment] else deployment.name
+    name = _portable_name(deployment, deployments) if len(deployments) > 1 else None
+    folder = _folder(path)
+    if name is not None and deployment.name == _checkout_name() and _is_alone_in_its_file(run, deployment):
+        path, name = deployment.packages[0].file, None
+    written = _literal((_relative(path) or os.path.relpath(path, folder)).replace(os.sep, "/"))
+    if name is not None:
         written = f"{{path: {written}, name: {_literal(name)}}}"
     return f"momlint: 1\ndeployment: {written}\n"
+
+
+def _checkout_name() -> str:
+    return os.path.basename(os.getcwd())
+
+
+def _portable_name(deployment: Deployment, deployments: Sequence[Deployment]) -> str:
+    """Return a name that selects a deployment, if possible whatever the checkout's folder is called."""
+    project, colon, variant = deployment.name.partition(":")
+    names = [variant] if variant else []
+    if project.partition("/")[0] == _checkout_name():
+        names += [
+            project.partition("/")[2] + colon + variant,
+            stem_of(os.path.basename(deployment.files[0])) + colon + variant,
+        ]
+    return next(
+        (name for name in names if name and deployments_named(name, deployments) == [deployment]), deployment.name
+    )
+
+
+def _is_alone_in_its_file(run: Run, deployment: Deployment) -> bool:
+    """Return whether the main file of a deployment gives that whole deployment, and no other."""
+    if not deployment.packages:
+        return False
+    with run.reading():
+        in_file = deployments_at(deployment.packages[0].file, run.options.workspace())
+    return [set(other.files) for other in in_file] == [set(deployment.files)]
+
+
+def _comment(remarks: Sequence[str]) -> str:
+    return "".join(
+        f"# {line}\n" for remark in remarks for line in textwrap.wrap(remark, _WIDTH, break_on_hyphens=False)
+    )
 
 
 def _literal(name: str) -> str:
@@ -156,7 +214,7 @@ def _sections(run: Run, path: str, opened: Opened, deployments: Sequence[Deploym
     remarks: list[str] = []
     if is_new:
         file = os.path.join(os.curdir if _relative(path) is not None else _folder(path), _UNSAVED)
-        trial = DraftChecker(run, file, _header(path, opened, deployments))
+        trial = DraftChecker(run, file, _header(run, path, opened, deployments))
         if drafted.entries and any(part.topology.syntax == "kafka" for part in parts):
             # The topology shows that a mirror skips a name with its target's alias only if a requirement has the name.
             drafted, comments = _topics(trial.parts(drafted), is_new=True)
@@ -171,8 +229,7 @@ def _sections(run: Run, path: str, opened: Opened, deployments: Sequence[Deploym
     remarks += (f"Inferred: {sentence}" for sentence in drafted.inferred)
     remarks += (f"Not protected: {sentence}" for sentence in drafted.unprotected)
     complain(*(f"momlint: note: {remark}" for remark in remarks))
-    lines = (f"# {line}\n" for remark in remarks for line in textwrap.wrap(remark, _WIDTH, break_on_hyphens=False))
-    return _Sections("".join(lines), "".join([drafted.text, *comments]))
+    return _Sections(_comment(remarks), "".join([drafted.text, *comments]))
 
 
 def _completed(flows: Requirements, opened: Opened, trial: DraftChecker) -> Requirements:

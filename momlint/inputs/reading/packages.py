@@ -143,6 +143,7 @@ def _packages(
         related[project.file].update(project.texts, [project.file])
     batch = set(files)
     for project in projects:
-        package = Package(kind, project.file, project.variant, tuple(sorted(related[project.file] & batch)))
+        files = tuple(sorted(related[project.file] & batch))
+        package = Package(kind, project.file, project.variant, files, project_name=project.compose_name)
         keep_for_check(package, project, workspace)
         yield package, project

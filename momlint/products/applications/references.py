@@ -13,6 +13,9 @@ from momlint.products.java_placeholders import fill
 
 #: A reference with an optional default, such as ``${mqtt.host:localhost}``. The group is the key.
 _WHOLE_REFERENCE: Final = lazy_pattern(r"\$\{([\w.-]+)(?::[^{}]*)?\}")
+#: A value that Jasypt or Spring Cloud decrypts at start-up, and one that Maven or Gradle replaces in a build.
+_ENCRYPTED: Final = lazy_pattern(r"ENC\(.+\)|\{cipher\}.+")
+_BUILD_PLACEHOLDER: Final = lazy_pattern(r"@[\w.-]+@")
 _NAME: Final = re.compile(r"\$\{?([\w.-]+)")
 _BARE_REFERENCE: Final = re.compile(r"\$([A-Z_][A-Z0-9_]*)\b")
 
@@ -48,6 +51,8 @@ class References(Mapping[str, str]):
     def filled(self, setting: ClientSetting) -> ClientSetting:
         """Fill in the references of a setting. One that is only a reference is located at what it refers to."""
         text = setting.value.value
+        if _ENCRYPTED.fullmatch(text) or (setting.is_built_in and _BUILD_PLACEHOLDER.fullmatch(text)):
+            return setting._replace(value=setting.value._replace(value=UNKNOWN))
         if setting.document:
             text = _BARE_REFERENCE.sub(r"${\1}", text)
         if "${" not in text:

@@ -17,7 +17,7 @@ _FIELD = re.compile(
 #: A value of `data`, or one line of such a value.
 _BASE64 = re.compile(r"""(?m)(?::[ \t]*+["']?|^[ \t]++)((?:[A-Za-z0-9+/=]{4})++)(?=["']?[ \t]*(?:$|[,#}]))""")
 #: A value of `stringData` that is one word. A URL keeps its host, which findings refer to.
-_WORD = r"""[\w."'-]{1,255}+: ++["']?+(?![|>]|\S{0,20}://)([^\s"']++)["']?(?= *(?:$|[,#]))"""
+_WORD = r"""[\w."'-]{1,255}+: ++["']?+(?![|>]|\S{0,20}://)((?:(?!, )[^\s"'])++)["']?(?= *(?:$|[,#]))"""
 _LONG_BASE64 = re.compile(r"(?<![\w+/.-])[A-Za-z0-9+/]{60,}+=*")
 
 

@@ -46,7 +46,8 @@ _NAME_START = re.compile(r"[\w.-]*")
 #: What may precede a name that starts its line: indentation, comment marks, list markers, `export`, `ENV` or `ARG`.
 _LINE_PREFIX = re.compile(r"""[\s#;!/%-]*+(?:(?:export|ENV|ARG) ++)?""")
 #: The text between a name and its value. Group 1 is the name's closing quote. Group 2 is the sign, which may be empty.
-_SEPARATOR = re.compile(r"""(\\?["']|&quot;)?(?:>>)?[ \t]*+(=>|:=|[:=,]|)[ \t]*+""")
+#: The name may have an index, as in `passwords[0]=`.
+_SEPARATOR = re.compile(r"""(?:\\?\[\d++\\?\])?(\\?["']|&quot;)?(?:>>)?[ \t]*+(=>|:=|[:=,]|)[ \t]*+""")
 #: A value in triple, double, single, escaped or XML quotes. The closing quote may be missing.
 _QUOTED = re.compile(
     r'''"""((?s:.*?))(?:"""|\Z)|(?:<<)?"((?:[^"\\\n]|\\(?s:.))*+)"?|'((?:[^'\n]|'')*+)'?'''

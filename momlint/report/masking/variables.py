@@ -75,8 +75,17 @@ def excerpt(lines: Sequence[str], number: int, spans: Sequence[Span] = ()) -> st
     kept: set[_Value] = set()
     for start, end in reported:
         kept.update(_reported(values, line, start, end))
-    hidden = (_unquoted(line, value) for value in values if value not in kept)
-    return substitute(line, merged(hidden), lambda secret: "*" * len(secret))
+    return _without(line, [value for value in values if value not in kept])
+
+
+def without_variables(lines: Sequence[str], number: int) -> str:
+    """Like `excerpt`, for a line that is only context."""
+    line = lines[number - 1]
+    return _without(line, _values(line, is_in_environment=_is_in_environment(lines, number)))
+
+
+def _without(line: str, values: Sequence[_Value]) -> str:
+    return substitute(line, merged(_unquoted(line, value) for value in values), lambda secret: "*" * len(secret))
 
 
 def _offsets(span: Span, number: int, line: str) -> tuple[int, int]:

@@ -121,3 +121,11 @@ def test_restarts_without_a_durable_requirement_are_an_error():
     write({"topology.yaml": LOG["topology.yaml"].replace(", durable: true", "")})
     report = check()
     assert codes(report) == ["MOM102 error"]
+
+
+def test_a_loss_in_undeclared_queues_names_no_queue():
+    requirement = "topics: {jobs: {publishers: [mq], subscribers: [mq], durable: true}}\n"
+    topology = f"momlint: 1\ndeployment: .\n{requirement}failures: {{tolerate: {{restarts: 1}}}}\n"
+    write({"compose.yaml": "services: {mq: {image: 'rabbitmq:4.1'}}\n", "topology.yaml": topology})
+    (loss,) = (finding for finding in check().findings if finding.code == "MOM836")
+    assert loss.message.startswith("a restart of `mq` loses acknowledged messages on `jobs`: ")

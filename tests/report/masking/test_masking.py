@@ -70,6 +70,8 @@ FILES = [
     "nats --user «abc» stream add A\nnats stream add B \\\n  --user=«abc»\nadduser --user bob",
     'command: ["nats", "--user", «"abc"», "stream"]\ncommand:\n  - nats\n  - --user\n  - «abc»\n  - stream',
     "NATS_USER=«abc» nats stream add A\nexport NATS_URL=«abc»@hub:4222\n- name: NATS_USER\n  value: «abc»",
+    "helm install bus kafka --set sasl.client.passwords[0]=«abc» --set replicas=3",
+    "kind: Secret\nstringData: {pin: «abc», code: «def»}",
     "nats --user bob --password «abc» stream add A\nNATS_USER: bob",
     # Nothing below is a secret.
     "password_file /etc/passwords\nPASSWORD_FILE=/run/a\nkeyfile a.key\nrouting_key: a\nsrc-exchange-key: a",

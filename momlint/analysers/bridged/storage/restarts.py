@@ -25,6 +25,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.records import NamedTuple
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.source.durability import KEPT, Durability, LinkDurability, worst
+from momlint.source.node_names import worded_as
 from momlint.source.stores import Cluster, Store
 
 #: The number of further settings that a note locates.
@@ -243,6 +244,9 @@ def _draft(exposure: RestartExposure) -> Draft:
         message = phrase(
             "lost-in-restart", broker=broker, topic=topic.name, noun=store.noun, store=store.name, why=durability.reason
         )
+        if not store.name:
+            unnamed = phrase("lost-in-restart-anywhere", broker=broker, topic=topic.name, why=durability.reason)
+            message = worded_as(unnamed, message)
     data = {"topic": topic.name, "broker": broker}
     return Draft(
         "MOM836",
@@ -265,5 +269,7 @@ def _note(exposures: Sequence[RestartExposure]) -> Draft:
         for other in others[:_MAX_RELATED]
     ]
     message = phrase("restart-caveat", broker=broker, noun=store.noun, store=store.name, why=durability.reason)
+    if not store.name:
+        message = worded_as(phrase("restart-caveat-anywhere", broker=broker, why=durability.reason), message)
     place = first.place.at_setting(durability.location)
     return Draft("MOM836", place, message, durability.advice, related=related, data={"broker": broker}, noted=True)
