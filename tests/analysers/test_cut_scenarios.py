@@ -58,7 +58,6 @@ def test_an_empty_scenario_gets_one_finding_that_names_the_cut(routing):
     assert (fault.code, fault.label) == ("MOM503", "`bern` is up but cannot get `prices` from `oslo`")
 
 
-@pytest.mark.sampled(10)
 @pytest.mark.parametrize("seed", range(examples(100)))
 def test_the_cuts_agree_with_networkx(routing, seed):
     rng = Random(seed)

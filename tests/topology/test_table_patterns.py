@@ -80,7 +80,6 @@ def random_topology(rng):
     }
 
 
-@pytest.mark.sampled(20)
 @pytest.mark.parametrize("seed", range(examples(500)))
 def test_patterns_give_the_findings_of_their_expansion(seed):
     rng = Random(seed)

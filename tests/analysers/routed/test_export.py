@@ -66,7 +66,6 @@ def nusmv_answers(run, *options):
     return re.findall(r"is (true|false)$", printed, re.MULTILINE)
 
 
-@pytest.mark.sampled(13)
 @pytest.mark.parametrize("seed", range(examples(200)))
 def test_both_solvers_agree_with_a_walker(run, seed):
     topology = random_topology(Random(seed))
