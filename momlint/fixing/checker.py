@@ -62,7 +62,8 @@ class Checker:
         original, known = self._parsed.pop(unit, (None, None))
         if opened is None:
             opened = known if known is not None and contents == original else self.open(unit, contents)
-        options = replace(self.options, engine=engine, finds_corrections=False)
+        # `fix` needs the single faults for which MOM411 stands.
+        options = replace(self.options, engine=engine, ignore=(*self.options.ignore, "MOM411"), finds_corrections=False)
         report = merge([lint_opened(opened, options)], options)
         findings = [finding for finding in report.findings if not is_advisory(finding)]
         return Snapshot(contents, opened, findings, sources=report.sources)

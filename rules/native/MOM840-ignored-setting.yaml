@@ -16,17 +16,17 @@ why: >-
 remedy: >-
   Correct the name, or remove the setting. Check its value first, because the broker has used the default so far.
 mend: >-
-  Corrects a misspelt name in a Compose or Kubernetes file if exactly one name fits, except that of a credential, a grant
-  or a placement rule. Review the value, because it then takes effect: a shorter retention deletes messages.
+  Corrects a misspelt name in a Compose or Kubernetes file if exactly one name fits, except that of a credential, a grant,
+  a placement rule or a setting that can move or expire stored messages. Review the value, because it then takes effect.
 bad: |
   services:
     kafka:
       image: confluentinc/confluent-local:7.9.0
       environment:
-        KAFKA_LOG_RETENSION_HOURS: 720
+        KAFKA_NUM_IO_THREDS: 16
 good: |
   services:
     kafka:
       image: confluentinc/confluent-local:7.9.0
       environment:
-        KAFKA_LOG_RETENTION_HOURS: 720
+        KAFKA_NUM_IO_THREADS: 16

@@ -15,7 +15,7 @@ remedy: >-
   Run `momlint plan --in-place` on the file. It replaces every recovery route, including any that you have edited. To
   keep such routes, remove `failures.planned` and correct each finding.
 mend: >-
-  No automatic fix: `momlint plan --in-place` updates the tables.
+  No automatic fix: `momlint plan --in-place` updates the tables. `fix` treats the findings that this one replaces.
 bad: |
   momlint: 1
   brokers: [a, b, c]
@@ -24,7 +24,7 @@ bad: |
     colours: {normal: []}
     planned:
       network: "2fee7ec060cd"
-      scenarios: []
+      added: []
     recovery:
       a:
         - {to: b, via: b, except: []}
@@ -43,7 +43,7 @@ good: |
     colours: {normal: []}
     planned:
       network: "d34a987b9653"
-      scenarios: []
+      added: []
     recovery:
       a:
         - {to: b, via: b, except: []}

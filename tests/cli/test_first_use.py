@@ -6,6 +6,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
+import yaml
 
 from momlint.base.extras import EXTRAS
 from tests.cli.client_deployments import GRANTED, ORDERS
@@ -102,8 +103,8 @@ def test_corrected_lines(run: Run, file: Path, written: str, corrections: list[s
 def test_plan_names_its_scenarios_beside_named_ones(run: Run, file: Path) -> None:
     file.write_text(RING)
     assert run("plan", "--in-place").code == 0
-    scenarios = "uplink-down: [a--b]\n    c-down: [c]\n    none: []\n    b--c: [b--c]\n    a--c: [a--c]\n  recovery:"
-    assert scenarios in file.read_text()
+    scenarios = yaml.safe_load(file.read_text())["failures"]["scenarios"]
+    assert [*scenarios] == ["uplink-down", "c-down", "none", "b--c", "a--c"]
     ran = run("check", "--strict")
     assert (ran.code, "remove" in ran.out) == (0, False)
 

@@ -251,7 +251,7 @@ def test_user_specifications_are_rendered(run: Run) -> None:
     walk = run("render", "own.yaml", "--to", "smv", "--model", "walk").out
     assert walk == run("render", "own.yaml", "--to", "smv").out
     assert "-- arrives" in walk
-    assert "comes-back" not in walk
+    assert "-- comes-back is not rendered: it needs --model takeover" in walk
     # The user's specification fails while broker 1 is down. The generated ones exempt failed brokers.
     assert smv_verdicts(walk) == [*[True] * 5, False]
     for shape in ((), ("--literal",)):

@@ -28,6 +28,10 @@ failures:
     3: [1--3]
     4: [2--3]
 """
+#: ``--in-place`` keeps the spelling of ``tolerate``.
+IN_PLACE = SECTION.replace("{links: 1, brokers: 0}", "single-link")
+#: Users store the digest, so it must never change.
+RECORD = '  planned:\n    network: "431adbeed714"\n    added: [1, 2, 3, 4]\n'
 LISTED = """\
   recovery:
     1:
@@ -75,18 +79,18 @@ def triangle(folder: Path) -> Path:
 
 
 def test_the_section_goes_to_standard_output(run: Run, triangle: Path) -> None:
-    assert run("plan", "triangle.yaml") == (0, SECTION + ROWS, "")
-    assert run("plan", "triangle.yaml", "--sets", "listed") == (0, SECTION + LISTED, "")
+    assert run("plan", "triangle.yaml") == (0, SECTION + ROWS + RECORD, "")
+    assert run("plan", "triangle.yaml", "--sets", "listed") == (0, SECTION + LISTED + RECORD, "")
 
 
 def test_from_standard_input(run: Run, folder: Path) -> None:
-    assert run("plan", "-", stdin=(TOPOLOGY + PROMISE).encode()).out == SECTION + ROWS
+    assert run("plan", "-", stdin=(TOPOLOGY + PROMISE).encode()).out == SECTION + ROWS + RECORD
 
 
 def test_the_section_goes_to_a_file(run: Run, triangle: Path) -> None:
     said = "momlint: wrote plan.yaml: 12 routes in 4 scenarios\n"
     assert run("plan", "triangle.yaml", "--output", "plan.yaml") == (0, "", said)
-    assert Path("plan.yaml").read_text() == SECTION + ROWS
+    assert Path("plan.yaml").read_text() == SECTION + ROWS + RECORD
 
 
 @pytest.mark.parametrize("ending", ["csv", "parquet"])
@@ -95,7 +99,7 @@ def test_check_accepts_the_plan(run: Run, triangle: Path, ending: str, sets: str
     Path("tables").mkdir()
     planned = run("plan", "triangle.yaml", "--output", f"tables/rows.{ending}", "--sets", sets)
     said = f"momlint: wrote tables/rows.{ending}: 12 routes in 4 scenarios\n"
-    assert planned == (0, SECTION + f"  recovery: {{file: tables/rows.{ending}}}\n", said)
+    assert planned == (0, SECTION + f"  recovery: {{file: tables/rows.{ending}}}\n" + RECORD, said)
     Path("whole.yaml").write_text(TOPOLOGY + planned.out)
     checked = run("check", "whole.yaml", "--fail-on", "warning")
     assert checked.code == 0
@@ -128,7 +132,7 @@ def test_planning_is_idempotent(run: Run, folder: Path) -> None:
     takeover = "  takeover: {1: 2, 2: 3, 3: 1}\n"
     whole = TOPOLOGY + SECTION + ROWS + takeover
     (folder / "whole.yaml").write_text(whole)
-    assert run("plan", "whole.yaml").out == SECTION + ROWS + takeover
+    assert run("plan", "whole.yaml").out == SECTION + ROWS + takeover + RECORD.replace("1, 2, 3, 4", "")
 
 
 @pytest.mark.parametrize(
@@ -168,7 +172,7 @@ def test_show_and_output_together(run: Run, triangle: Path) -> None:
 def test_static_routes_are_ignored_with_a_note(run: Run, folder: Path) -> None:
     (folder / "a.yaml").write_text(TOPOLOGY + PROMISE + "routing: {tables: {1: {2: [3]}}}\n")
     planned = run("plan", "a.yaml")
-    assert planned.out == SECTION + ROWS
+    assert planned.out == SECTION + ROWS + RECORD
     assert "routing.tables" in planned.err
 
 
@@ -274,7 +278,10 @@ def test_in_place_keeps_the_rest_byte_for_byte(run: Run, folder: Path) -> None:
     assert ran == (0, "", "momlint: wrote a.yaml: 12 routes in 4 scenarios\n")
     text = (folder / "a.yaml").read_text()
     before, after = COMMENTED.split("failures:  # what we promise\n  tolerate: single-link")
-    assert text == before + (SECTION + ROWS).rstrip("\n") + after
+    assert (
+        text
+        == before + (IN_PLACE.replace("failures:", "failures:  # what we promise") + ROWS + RECORD).rstrip("\n") + after
+    )
     assert run("check", "a.yaml").code == 0
     # Planning again gives the same bytes.
     run("plan", "a.yaml", "--in-place")
@@ -288,7 +295,9 @@ def test_in_place_with_windows_line_ends_mark_and_indentation(run: Run, folder: 
     data = (folder / "a.yaml").read_bytes()
     assert (
         data.decode().replace("\r\n", "\n")
-        == "\ufeff---\n" + "".join(f"  {line}\n" for line in (TOPOLOGY + SECTION + ROWS).splitlines()) + "...\n"
+        == "\ufeff---\n"
+        + "".join(f"  {line}\n" for line in (TOPOLOGY + IN_PLACE + ROWS + RECORD).splitlines())
+        + "...\n"
     )
     assert data.count(b"\n") == data.count(b"\r\n")
 
@@ -298,13 +307,13 @@ def test_in_place_changes_only_the_selected_topology(run: Run, folder: Path) -> 
     other = TOPOLOGY.replace("triangle", "other") + "# end of other\n"
     (folder / "a.yaml").write_text(other + "---\n" + TOPOLOGY + PROMISE)
     assert run("plan", "a.yaml", "--in-place", "--estate", "triangle").code == 0
-    assert (folder / "a.yaml").read_text() == other + "---\n" + TOPOLOGY + SECTION + ROWS
+    assert (folder / "a.yaml").read_text() == other + "---\n" + TOPOLOGY + IN_PLACE + ROWS + RECORD
 
 
 def test_in_place_with_a_separate_table_file(run: Run, folder: Path) -> None:
     (folder / "a.yaml").write_text(TOPOLOGY + PROMISE)
     assert run("plan", "a.yaml", "--in-place", "-o", "rows.csv").code == 0
-    assert (folder / "a.yaml").read_text() == TOPOLOGY + SECTION + "  recovery: {file: rows.csv}\n"
+    assert (folder / "a.yaml").read_text() == TOPOLOGY + IN_PLACE + "  recovery: {file: rows.csv}\n" + RECORD
     assert run("check", "a.yaml").code == 0
 
 
@@ -323,7 +332,7 @@ def test_a_folder_in_place(run: Run, folder: Path) -> None:
     assert third.startswith("momlint: error: 3 of 4: estates/c.mom.yaml: there are errors")
     assert fourth.startswith("momlint: wrote 4 of 4: estates/d.mom.yaml")
     for name in ("a", "d"):
-        assert (folder / "estates" / f"{name}.mom.yaml").read_text() == TOPOLOGY + SECTION + ROWS
+        assert (folder / "estates" / f"{name}.mom.yaml").read_text() == TOPOLOGY + IN_PLACE + ROWS + RECORD
     assert (folder / "estates" / "b.mom.yaml").read_text() == TOPOLOGY
 
 
@@ -376,7 +385,7 @@ def test_in_place_through_a_link_keeps_the_link_and_the_mode(run: Run, triangle:
     (triangle.parent / "link.yaml").symlink_to("triangle.yaml")
     assert run("plan", "link.yaml", "--in-place").code == 0
     assert (triangle.parent / "link.yaml").is_symlink()
-    assert triangle.read_text() == TOPOLOGY + SECTION + ROWS
+    assert triangle.read_text() == TOPOLOGY + IN_PLACE + ROWS + RECORD
     assert triangle.stat().st_mode & 0o777 == 0o640
 
 

@@ -64,6 +64,7 @@ ELSEWHERE = [
     "relayed/plant.yaml",
     "ring/topology.yaml",
     "six-brokers/broker-1-failed.yaml",
+    "six-brokers/wildcards.yaml",
     "three-brokers/slip.yaml",
     "three-brokers/topology.yaml",
 ]
@@ -110,8 +111,10 @@ def test_a_good_example_has_no_finding(example: str) -> None:
     assert code == 0
     topology = read(EXAMPLES / example)
     colours = (yaml.load((EXAMPLES / example).read_text(encoding="utf-8"), yaml.BaseLoader)).get("failures", {})
-    # Only the specifications have no second engine.
+    # Only the specifications of failover and of large networks have no second engine.
     specifications = yaml.load((EXAMPLES / example).read_text(encoding="utf-8"), yaml.BaseLoader).get("specs", ())
+    if example in ("six-brokers/topology.yaml", "triangle/topology.yaml"):
+        specifications = ()
     assert report["summary"].pop("confirmed") == report["summary"].pop("queries") - len(specifications) > 0
     assert report["summary"] == {
         "files": 1,

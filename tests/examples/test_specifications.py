@@ -14,14 +14,15 @@ SLIP = "three-brokers/slip.yaml"
 
 
 @pytest.mark.parametrize(
-    ("example", "specifications"), [("six-brokers/topology.yaml", 5), ("three-brokers/topology.yaml", 3)]
+    ("example", "specifications", "engines"),
+    [("six-brokers/topology.yaml", 5, ["ctl", "smt"]), ("three-brokers/topology.yaml", 3, ["ctl"])],
 )
-def test_example_specifications_hold(example: str, specifications: int) -> None:
+def test_example_specifications_hold(example: str, specifications: int, engines: list[str]) -> None:
     code, printed = momlint("check", "--select", "MOM7,MOM102", "--format", "json", f"examples/{example}")
     assert code == 0
     report = json.loads(printed)
     held = [(entry["name"], entry["engines"]) for entry in report["verdict"]["properties"] if entry["state"] == "holds"]
-    assert (held, report["summary"]["queries"]) == ([("specifications", ["ctl"])], specifications)
+    assert (held, report["summary"]["queries"]) == ([("specifications", engines)], specifications)
     # No selected rule checks delivery, so the verdict must not claim it.
     assert report["verdict"]["status"] == "not-proved"
 

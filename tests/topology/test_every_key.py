@@ -237,7 +237,7 @@ CLIENT_KEYS = {
 #: These keys need a base revision, which tests/effects/test_rules.py provides.
 CHANGE_KEYS = {"changes", "changes.discard"}
 #: tests/journeys/test_replanning.py covers these.
-PLAN_KEYS = {"failures.planned", "failures.planned.network", "failures.planned.scenarios"}
+PLAN_KEYS = {"failures.planned", "failures.planned.network", "failures.planned.added"}
 #: The keys inside these sections belong to models that never read brokers or links, so the kind of input can affect
 #: only the section as a whole. tests/analysers and tests/simulation check what each key does.
 INNER_KEYS = {

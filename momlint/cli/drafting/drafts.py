@@ -52,6 +52,8 @@ class Requirements(NamedTuple):
     fewest_zones: int = 0
     #: A sentence about each direction of a client that its settings only suggest.
     inferred: tuple[str, ...] = ()
+    #: The scenarios that cut off a working broker today. The draft accepts those cuts.
+    accepted_cuts: frozenset[str] = frozenset()
 
     @property
     def text(self) -> str:
@@ -79,9 +81,12 @@ class Requirements(NamedTuple):
             lines.append(f"  domains: {{zones: {self.fewest_zones}}}\n")
         if any({*failed} - dict(self.takeover).keys() for _, failed in self.colours):
             lines.append("  # A scenario also lists the connections without that standby, to exempt their routes.\n")
-        for key, items in (("scenarios", self.colours), ("takeover", self.takeover)):
-            lines.append(_section(f"  {key}", (f"    {yaml_name(name)}: {_list(names)}\n" for name, names in items)))
-        return lines
+        comments = dict.fromkeys(self.accepted_cuts, "  # momlint: ignore[MOM506]")
+        scenarios = (
+            f"    {yaml_name(name)}: {_list(failed)}{comments.get(name, '')}\n" for name, failed in self.colours
+        )
+        takeover = (f"    {yaml_name(name)}: {_list(targets)}\n" for name, targets in self.takeover)
+        return [*lines, _section("  scenarios", scenarios), _section("  takeover", takeover)]
 
 
 def _section(key: str, lines: Iterable[str]) -> str:
@@ -143,10 +148,20 @@ class DraftChecker:
             self._reports[candidate.text] = merge([lint_opened(self._open(candidate), options)], options)
         return self._reports[candidate.text]
 
+    def accepting_cuts(self, candidate: Requirements) -> Requirements:
+        """Return the requirements with a suppression for each scenario that cuts off a working broker."""
+        if not candidate.colours:
+            return candidate
+        findings = self.report(candidate._replace(accepted_cuts=frozenset())).findings
+        cuts = (str(finding.data["colour"]) for finding in findings if finding.meaning.is_acceptable)
+        return candidate._replace(accepted_cuts=frozenset(cuts))
+
     def adds_findings(self, before: Requirements, after: Requirements) -> bool:
         """Return whether a whole check of `after` has a finding that a check of `before` lacks."""
         earlier, later = (
-            Counter((finding.code, finding.severity) for finding in self.report(candidate).findings)
+            Counter(
+                (finding.code, finding.severity) for finding in self.report(self.accepting_cuts(candidate)).findings
+            )
             for candidate in (before, after)
         )
         return not later <= earlier

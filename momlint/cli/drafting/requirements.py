@@ -242,7 +242,7 @@ def _completed(flows: Requirements, opened: Opened, trial: DraftChecker) -> Requ
     drafted = with_failover(drafted, resolved, trial)
     drafted = with_domains(drafted, resolved, trial)
     drafted = with_omitted_topics(with_remaining_durability(drafted, trial), resolved)
-    return with_forwarded_queues(drafted, [part.loaded for part in parts], trial)
+    return trial.accepting_cuts(with_forwarded_queues(drafted, [part.loaded for part in parts], trial))
 
 
 def _verdict(report: Report) -> list[str]:

@@ -71,8 +71,8 @@ def _put_plan(patches: Patches, document: Document, plan: PlanSections) -> None:
     path = path or ("failures", scenario_key(plan.topology))
     scenarios = document.find(path)
     replacements: dict[tuple[str, ...], list[str]] = {
-        ("failures", "planned"): plan.record(),
         ("failures", "recovery"): plan.recovery(),
+        ("failures", "planned"): plan.record(),
     }
     if isinstance(scenarios, MappingNode) and scenarios.children:
         kept = {colour.name for colour in plan.colours if colour.place is not None} | {"<<"}

@@ -111,7 +111,7 @@ class RecoveryResolver:
         for document, model in self._context.models:
             if model.failures is not None and (planned := model.failures.planned) is not None:
                 tables = Place(document, ("failures", "recovery"))
-                return PlanRecord(planned.network, frozenset(planned.scenarios), tables)
+                return PlanRecord(planned.network, frozenset(planned.added), tables)
         return None
 
     def _table(

@@ -119,7 +119,7 @@ class PlannedEntry(Model):
     """What `momlint plan` has written."""
 
     network: Text = Field(description="A digest of the brokers, links and failures for which the tables were planned.")
-    scenarios: Annotated[list[Id], Takes("a list of failure scenarios")] = Field(
+    added: Annotated[list[Id], Takes("a list of failure scenarios")] = Field(
         description="The scenarios that `momlint plan` has added. It removes them when they are no longer needed."
     )
 
@@ -160,7 +160,7 @@ class FailuresEntry(Model):
         None,
         description="Precomputed recovery tables: a list of routes per broker, or {file: …} to read them from a file.",
     )
-    planned: Annotated[PlannedEntry | None, Takes("a mapping with network, scenarios")] = Field(
+    planned: Annotated[PlannedEntry | None, Takes("a mapping with network, added")] = Field(
         None, description="Written by `momlint plan`, so that momlint can recognise outdated recovery tables."
     )
     takeover: Annotated[dict[Id, TakeoverEntry], Takes("a mapping from brokers to brokers")] | None = Field(

@@ -5,7 +5,7 @@ failures:
   colours: {normal: []}
   planned:
     network: "2fee7ec060cd"
-    scenarios: []
+    added: []
   recovery:
     a:
       - {to: b, via: b, except: []}

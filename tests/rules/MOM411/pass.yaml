@@ -5,7 +5,7 @@ failures:
   colours: {normal: []}
   planned:
     network: "d34a987b9653"
-    scenarios: []
+    added: []
   recovery:
     a:
       - {to: b, via: b, except: []}

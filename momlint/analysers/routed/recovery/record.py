@@ -41,7 +41,7 @@ def record_lines(topology: Topology, colours: Sequence[PlannedColour]) -> list[s
     return [
         "planned:",
         f'  network: "{network_digest(topology, colours)}"',
-        f"  scenarios: [{', '.join(map(yaml_name, added))}]",
+        f"  added: [{', '.join(map(yaml_name, added))}]",
     ]
 
 

@@ -40,7 +40,8 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
     unmerged = [merged for finding in report.findings for merged in (finding, *finding.repeats)]
     findings = json.loads(render("json", replace(report, findings=unmerged)).text)["findings"]
     empty = {finding.get("data", {}).get("colour", "tolerate") for finding in findings if finding["code"] == "MOM503"}
-    findings = [finding for finding in findings if finding["code"] != "MOM503"]
+    cutting = {finding["data"]["colour"] for finding in findings if finding["code"] == "MOM506"}
+    findings = [finding for finding in findings if finding["code"] not in ("MOM503", "MOM506")]
     differences = [difference for finding in findings for difference in _objections(deployment, finding)]
     for code, stage in expected.stages.items():
         if not any(
@@ -54,6 +55,7 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
         "verdict": (verdict_text(report).partition(":")[0], verdict),
         "required routes": (report.proof.required_routes, sum(expected.routes.values())),
         "empty scenarios": (empty, expected.empty),
+        "scenarios that cut a route": (cutting, expected.cutting),
         "exempt routes": (report.proof.exempt_routes, expected.exempt.total()),
     }
     return differences + _unequal(results) + record_differences(report.proof.requirements, expected)
@@ -86,7 +88,7 @@ def verdict_of(expected: Expected) -> str:
     has_errors = any(code != "MOM804" and stage != "standby" for code, stage in expected.stages.items())
     if has_errors:
         return "Failed"
-    return "Not proved" if expected.stages or expected.empty else "Proved"
+    return "Not proved" if expected.stages or expected.empty or expected.cutting else "Proved"
 
 
 def _objections(deployment: Deployment, finding: Finding) -> Iterator[str]:

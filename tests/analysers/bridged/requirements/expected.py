@@ -38,6 +38,8 @@ class Expected:
     violated: dict[str, set[str]] = field(default_factory=dict)
     #: The colours that leave no required route, and "tolerate" if its failures leave none.
     empty: set[str] = field(default_factory=set)
+    #: The other colours that exempt a route between two working ends.
+    cutting: set[str] = field(default_factory=set)
 
 
 def code_of(violation: Violation, scenario: Scenario, stage: Stage) -> str | None:
@@ -77,6 +79,12 @@ def expected_of(deployment: Deployment) -> Expected:
     if not all(normal.is_exempt(*route) for route in routes):
         empty = (name for name, failed in deployment.colours.items() if _exempts(Scenario(deployment, failed), routes))
         expected.empty.update(empty)
+    for name, failed in deployment.colours.items():
+        colour = Scenario(deployment, failed)
+        served = (route for route in routes if colour.origin(route[0]) and colour.home(broker_of(route[1])))
+        is_cutting = any(colour.is_exempt(*route) and not normal.is_exempt(*route) for route in served)
+        if is_cutting and name not in expected.empty and not _is_tolerated(colour):
+            expected.cutting.add(name)
     tolerated = [(scenario, route) for scenario in scenarios["tolerate"] for route in routes]
     if tolerated and not any(
         scenario.origin(ends[0]) and scenario.home(broker_of(ends[1])) for scenario, ends in tolerated

@@ -66,7 +66,7 @@ def test_every_case_is_reported_in_every_format(run: Run) -> None:
 def test_no_topics_is_equivalent_to_an_all_pairs_topic() -> None:
     text = Path(case("takeover-without-topics")).read_text()
     all_pairs = "topics: {t: {publishers: [h, i, f], subscribers: [h, i, f]}}\n"
-    assert findings(text + all_pairs) == ["MOM409 12:14"]
+    assert findings(text + all_pairs) == ["MOM409 12:14", "MOM506 11:5"]
 
 
 def test_only_the_missing_route_is_reported_when_a_topic_needs_it() -> None:

@@ -11,3 +11,4 @@ failures:
     2: [f]
   takeover: {f: i}
 # expect: MOM409 12:14
+# expect: MOM506 11:5
