@@ -25,12 +25,7 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
     """Return the finding for a colour that cuts at least one route."""
     groups = _grouped(cuts)
     clauses = [
-        phrase(
-            "subscriber-cut-off" if len(subscribers) == 1 else "subscribers-cut-off",
-            subscribers=listed(subscribers),
-            topics=listed(topics) or phrase("any-message"),
-            publishers=listed(publishers),
-        )
+        _clause(publishers, subscribers, topics)
         for (publishers, subscribers), topics in [*groups.items()][:_MAX_GROUPS]
     ]
     if len(groups) > _MAX_GROUPS:
@@ -61,6 +56,15 @@ def cut_message(colour: str, clauses: Sequence[str]) -> str:
     for clause in others:
         cuts = phrase("both-cuts", first=cuts, second=clause)
     return phrase("scenario-cuts-routes", colour=colour, cuts=cuts)
+
+
+def _clause(publishers: Sequence[str], subscribers: Sequence[str], topics: Sequence[str]) -> str:
+    fields = {
+        "subscribers": listed(subscribers),
+        "topics": listed(topics) or phrase("any-message"),
+        "publishers": listed(publishers),
+    }
+    return phrase("subscriber-cut-off", **fields) if len(subscribers) == 1 else phrase("subscribers-cut-off", **fields)
 
 
 def _grouped(cuts: Iterable[CutRoutes]) -> dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]]:

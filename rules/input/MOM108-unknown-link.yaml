@@ -28,7 +28,8 @@ good: |
   links:
     - {between: [1, 2]}
     - {between: [2, 3]}
+    - {between: [1, 3]}
   failures:
     colours:
       1: []
-      2: [2--3]
+      2: [1--3]

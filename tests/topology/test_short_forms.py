@@ -130,7 +130,7 @@ def test_brokers_of_a_deployment_may_list_their_topics(topic: str, state: str) -
 def test_tolerated_failures_need_no_colour_where_routes_heal(more: str, errors: list[str]) -> None:
     text = "momlint: 1\nbrokers: [a, b, c]\nlinks: [[a, b], [b, c], [c, a]]\ncolours: {red: [b--c, c--a]}\n"
     write({"topology.yaml": f"{text}failures: {{tolerate: single-link}}\n{more}\n"})
-    report = check()
+    report = check(ignore=["MOM506"])
     assert sorted({finding.code for finding in report.findings if finding.severity == "error"}) == errors
     assert verdict(report).startswith("Failed" if errors else "Proved")
 

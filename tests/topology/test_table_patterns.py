@@ -59,6 +59,11 @@ def expanded(tables, brokers):
     return plain, is_ambiguous
 
 
+def subject(fault):
+    """Identify a finding. A missing link is reported at its first row, and an expansion may reorder the rows."""
+    return fault.code, frozenset((fault.data["broker"], fault.data["via"])) if fault.code == "MOM304" else fault.message
+
+
 def random_topology(rng):
     brokers = ["aab", "aba", "bab", *rng.sample(["aaa", "abb", "baa", "bba", "bbb"], rng.randint(0, 4))]
     links = {(rng.choice(brokers[:number]), broker) for number, broker in enumerate(brokers) if number for _ in "12"}
@@ -91,7 +96,7 @@ def test_patterns_give_the_findings_of_their_expansion(seed):
         if not is_ambiguous:
             break
     expected = faults(yaml.safe_dump(topology))
-    assert {(fault.code, fault.message) for fault in found} == {(fault.code, fault.message) for fault in expected}
+    assert {*map(subject, found)} == {*map(subject, expected)}
 
 
 @pytest.mark.parametrize("path", ["12", "1245", "324", "5421", "546", "6423"])
