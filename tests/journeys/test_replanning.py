@@ -173,12 +173,17 @@ def meets_its_requirements(text):
 @pytest.mark.slow
 @pytest.mark.exhaustive(20)
 @pytest.mark.parametrize("seed", range(100))
-def test_a_random_edit_of_the_railway(rail, run, seed):
+def test_a_random_edit_of_the_railway(rail, run, seed, record_property):
     text = edited(rail, Random(seed))
     FILE.write_text(text)
     report = run("check", "--engine", "graph", str(FILE)).out
-    assert len(report.splitlines()) <= 60, report
+    is_feasible = meets_its_requirements(text)
+    record_property("lines", len(report.splitlines()))
+    # Each requirement that the new network breaks has its own error, so that report can be longer.
+    assert len(report.splitlines()) <= 60 or not is_feasible, report
+    codes = re.findall(r"(?m)^(?:error|warning)\[(\w+)", report)
+    assert [code for code in codes if code not in ("MOM502", "MOM601", "MOM602")] in ([], ["MOM411"]), report
     text = plan(text)
     assert "  red: [r01--r02]      # the tunnel\n" in text
     assert "  tolerate: single-link   # contract with the operator\n" in text
-    assert (momlint.check(FILE, engine="graph").verdict.status == "proved") == meets_its_requirements(text)
+    assert (momlint.check(FILE, engine="graph").verdict.status == "proved") == is_feasible

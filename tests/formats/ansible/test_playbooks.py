@@ -16,7 +16,7 @@ from tests.support.repositories import check, codes, inspect, run, verdict, writ
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 
-ORACLE = Path(__file__).parent / "ansible_oracle"
+ORACLE = Path(__file__).parent / "oracle"
 TASKS, TEMPLATE = "roles/r/tasks/main.yml", "roles/r/templates/b.conf.j2"
 BRIDGE = "connection to-{{ peer }}\naddress {{ peer }}:1883\ntopic t/# out\n"
 INSTALL = "- template: {src: b.conf.j2, dest: /etc/mosquitto/conf.d/b.conf}\n"
