@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import counted
 from momlint.findings import Finding, Related, Severity, Span
 from momlint.lint.selection import FindingFilter, with_severity
+from momlint.meaning import FindingRole
 from momlint.topology.files import is_address
 
 if TYPE_CHECKING:
@@ -75,9 +76,12 @@ class _PlannedText:
         self._file = topology.recovery_file
 
     def is_cause_of(self, finding: Finding) -> bool:
-        """Return whether a finding concerns only this text, as an unknown name does. A loop is reported anyway."""
+        """Return whether this text causes a finding, such as an unknown name. A loop is reported anyway."""
         locations = [(finding.file, finding.span), *((related.file, related.span) for related in finding.related)]
-        return not finding.meaning.refutes and all(self._contains(*location) for location in locations)
+        is_inside = [self._contains(*location) for location in locations]
+        if finding.meaning.role is not FindingRole.FAULT:
+            return all(is_inside)  # The user must correct an unknown name that stands elsewhere too.
+        return any(is_inside) and not finding.meaning.refutes
 
     def _contains(self, file: str, span: Span) -> bool:
         return file == self._file or any(
