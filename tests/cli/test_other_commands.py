@@ -257,7 +257,7 @@ def test_user_specifications_are_rendered(run: Run) -> None:
     for shape in ((), ("--literal",)):
         takeover = run("render", "own.yaml", "--to", "smv", "--model", "takeover", *shape).out
         assert "-- comes-back" in takeover
-        assert "-- arrives" not in takeover
+        assert "-- arrives is not rendered: it needs --model walk" in takeover
         assert all(smv_verdicts(takeover))
 
 
