@@ -67,11 +67,11 @@ def test_some_random_topologies_exceed_their_budgets() -> None:
 @pytest.mark.slow
 def test_each_pair_is_measured_once_for_all_topics(monkeypatch: pytest.MonkeyPatch) -> None:
     """Twenty thousand topics on two broker pairs need only two measurements."""
-    import momlint.analysers.routed.checks.find_latency_budget_exceeded as check
+    from momlint.analysers.routed.diagnosis import latencies
 
     asked = []
-    timed = check.timed
-    monkeypatch.setattr(check, "timed", lambda context, pairs: asked.append(len(pairs)) or timed(context, pairs))
+    timed = latencies.timed
+    monkeypatch.setattr(latencies, "timed", lambda context, pairs: asked.append(len(pairs)) or timed(context, pairs))
     lines = ["momlint: 1", "brokers: {a: , b: , c: }", "links:"]
     lines += [f"  - {{between: [{a}, {b}], latency_ms: 1}}" for a, b in ("ab", "bc", "ca")]
     lines.append("topics:")
