@@ -34,6 +34,7 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
     for cut in cuts:
         publishers_of.setdefault(cut.subscriber, set()).add(cut.publishers)
     pairs = sum(len(set().union(*publishers)) for publishers in publishers_of.values())
+    topics = tuple(dict.fromkeys(cut.topic for cut in cuts if cut.topic is not None))
     return Draft(
         "MOM506",
         colour.place.key,
@@ -41,11 +42,13 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
         help="add a link around this failure, or accept the cut with `# momlint: ignore[MOM506]` on this line",
         label=f"leaves no path for {counted(pairs, 'pair')} of working brokers",
         witness=Witness(colour=colour.name),
-        affected=Affected(tuple(dict.fromkeys(cut.topic for cut in cuts if cut.topic is not None)), pairs),
+        affected=Affected(topics, pairs),
         data={
             "colour": colour.name,
             "publishers": tuple(dict.fromkeys(name for publishers, _ in groups for name in publishers)),
             "subscribers": tuple(publishers_of),
+            "topics": tuple(sorted(topics)),
+            "pairs": pairs,
         },
     )
 

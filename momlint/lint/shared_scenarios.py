@@ -82,11 +82,12 @@ def _joined_cuts(first: Finding, second: Finding) -> Finding:
     assert second.affected is not None
     fields = fields_of(first.phrase)
     topics = tuple(dict.fromkeys((*first.affected.topics, *second.affected.topics)))
+    pairs = first.affected.pairs + second.affected.pairs
     return replace(
         first,
         message=cut_message(fields["colour"], [fields["cuts"], fields_of(second.phrase)["cuts"]]),
         label="",
-        data={"colour": fields["colour"]},
-        affected=Affected(topics, first.affected.pairs + second.affected.pairs),
+        data={"colour": fields["colour"], "topics": tuple(sorted(topics)), "pairs": pairs},
+        affected=Affected(topics, pairs),
         concerns=first.concerns | second.concerns if first.concerns and second.concerns else None,
     )

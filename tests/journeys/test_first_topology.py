@@ -56,3 +56,20 @@ def test_the_help_for_a_missing_standby_works():
 def test_a_required_availability_points_to_the_report():
     (finding,) = momlint.check_text(FIRST.replace("max_latency_ms: 20", "min_availability: 0.99")).findings
     assert "--report availability" in finding.help
+
+
+@pytest.mark.usefixtures("empty_folder")
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [(", latency_ms: 12", ""), ("red: [oslo--bern]", "red: [oslo--bern, bern--riga]")],
+    ids=["budget without latencies", "cut"],
+)
+def test_a_baseline_does_not_accept_a_topic_that_is_added_later(run, tmp_path, before, after):
+    file, text = tmp_path / "t.yaml", FIRST.replace(before, after)
+    check = ("check", "t.yaml", "--baseline", "known.json", "--fail-on", "warning")
+    file.write_text(text)
+    assert run("baseline", "write", "t.yaml", "--output", "known.json").code == 0
+    assert run(*check).code == 0
+    topic = "  rates: {publishers: [oslo], subscribers: [bern], max_latency_ms: 20}\n"
+    file.write_text(text.replace("colours:", topic + "colours:"))
+    assert run(*check).code == 1

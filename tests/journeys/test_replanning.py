@@ -187,3 +187,13 @@ def test_a_random_edit_of_the_railway(rail, run, seed, record_property):
     assert "  red: [r01--r02]      # the tunnel\n" in text
     assert "  tolerate: single-link   # contract with the operator\n" in text
     assert (momlint.check(FILE, engine="graph").verdict.status == "proved") == is_feasible
+
+
+def test_a_baseline_with_outdated_tables_does_not_hide_a_later_loss(run):
+    text = plan(SQUARE + TOLERATE).replace("[a, c]]", "{between: [a, c], cost: 9}]")
+    FILE.write_text(text)
+    assert run("baseline", "write", str(FILE), "--output", "known.json").code == 0
+    FILE.write_text("# A comment moves every line.\n" + text)
+    assert run("check", str(FILE), "--baseline", "known.json", "--fail-on", "warning").code == 0
+    FILE.write_text(text.replace("[[a, b], ", "[[b, d], "))
+    assert run("check", str(FILE), "--baseline", "known.json").code == 1

@@ -6,9 +6,10 @@ from dataclasses import replace
 
 import numpy as np
 
+from momlint.analysers.routed.graph.engine import GraphEngine
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.needs import Needs
-from momlint.analysers.routed.questions.question import RoutingQuery
+from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.recovery.colours import FailedElements, groups_of, name_of_failure, tolerated
 from momlint.analysers.routed.recovery.implied import implied_failures
 from momlint.topology.resolved import Colour, Topology
@@ -37,6 +38,13 @@ def has_tolerated_colours(topology: Topology) -> bool:
     declared = {FailedElements(colour.failed_links, colour.failed_brokers) for colour in topology.colours}
     failures = tolerated(len(topology.links), len(topology.brokers), topology.tolerate, groups_of(topology))
     return all(failure in declared for failure in failures if any(failure))
+
+
+def has_cut_route(overlay: Overlay) -> bool:
+    """Return whether some colour leaves no path between two working brokers that need one."""
+    colours = np.arange(overlay.colours, dtype=np.int32)
+    query = RoutingQuery("connected", overlay.pair_source, overlay.pair_dest, colours)
+    return isinstance(GraphEngine().decide(overlay, query), Refuted)
 
 
 def hop_budgets(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:

@@ -28,6 +28,12 @@ def with_omissions(text: str, language: str, topology: Topology, covered: Collec
     omitted = [key for key, is_declared in declared.items() if is_declared and key not in covered]
     if not omitted:
         return text
+    return with_note(
+        text, language, f"Omitted in whole or in part: {', '.join(omitted)}. Use `momlint check` for these."
+    )
+
+
+def with_note(text: str, language: str, note: str) -> str:
+    """Add a comment below the first line of a model."""
     heading, _, body = text.partition("\n")
-    note = f"Omitted in whole or in part: {', '.join(omitted)}. `momlint check` covers every requirement."
     return f"{heading}\n{_COMMENT_SIGNS[language]} {note}\n{body}"

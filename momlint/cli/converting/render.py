@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
-from momlint.cli.converting.omissions import with_omissions
+from momlint.cli.converting.omissions import with_note, with_omissions
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
 
 if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.form import Overlay
     from momlint.topology import LoadedTopology, Topology
 
 #: The output languages. ``cub`` (Cubicle) describes publish/subscribe clients.
@@ -137,7 +138,8 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
         text = render_takeover(names, literal=arguments.literal, specs=specs)
         return with_omissions(text, "smv", topology, {"takeover", "specs"})
     if arguments.model == "addresses":
-        text = render_addresses(build_overlay(topology), names, all_pairs=arguments.all_pairs)
+        overlay = build_overlay(topology)
+        text = _with_cut_note(render_addresses(overlay, names, all_pairs=arguments.all_pairs), "smv", overlay)
         return with_omissions(text, "smv", topology, _covered_by_paths(topology) - {"max_hops"})
     extended = with_budget_failures(topology)
     overlay = build_overlay(extended)
@@ -150,7 +152,18 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
         budgets=hop_budgets(extended, overlay),
         spec_colours=max(len(names.colours), 1),
     )
-    return with_omissions(text, "smv", extended, _covered_by_paths(extended) | {"specs"})
+    return with_omissions(
+        _with_cut_note(text, "smv", overlay), "smv", extended, _covered_by_paths(extended) | {"specs"}
+    )
+
+
+def _with_cut_note(text: str, language: str, overlay: Overlay) -> str:
+    """Say so if a model requires a route that ``check`` may exempt."""
+    from momlint.analysers.routed.export import has_cut_route
+
+    if not has_cut_route(overlay):
+        return text
+    return with_note(text, language, "A route without a working path fails in this model, even if you ignore MOM506.")
 
 
 def _covered_by_paths(topology: Topology) -> set[str]:
@@ -189,4 +202,4 @@ def _smt2(topology: Topology, arguments: RenderArguments) -> str:
         title=f"{topology.name}: every message arrives",
         budgets=queries[1:],
     )
-    return with_omissions(text, "smt2", topology, covered)
+    return with_omissions(_with_cut_note(text, "smt2", overlay), "smt2", topology, covered)

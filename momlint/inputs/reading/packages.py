@@ -143,7 +143,7 @@ def _packages(
         related[project.file].update(project.texts, [project.file])
     batch = set(files)
     for project in projects:
-        files = tuple(sorted(related[project.file] & batch))
-        package = Package(kind, project.file, project.variant, files, project_name=project.compose_name)
+        read_files = tuple(sorted(related[project.file] & batch))
+        package = Package(kind, project.file, project.variant, read_files, project_name=project.compose_name)
         keep_for_check(package, project, workspace)
         yield package, project

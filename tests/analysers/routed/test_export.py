@@ -89,3 +89,10 @@ def test_a_model_names_what_it_omits(run, language):
     assert "Omitted in whole or in part: max_latency_ms, tolerate." in run("render", str(FIRST), "--to", language).out
     Path("t.yaml").write_text(FIRST.read_text().replace("max_latency_ms: 20", "max_hops: 1"))
     assert "Omitted" not in run("render", "t.yaml", "--to", language).out
+
+
+@pytest.mark.parametrize("language", ["smt2", "smv"])
+def test_a_model_says_that_it_accepts_no_cut(run, language):
+    assert "MOM506" not in run("render", str(FIRST), "--to", language).out
+    Path("t.yaml").write_text(FIRST.read_text().replace("red: [oslo--bern]", "red: [oslo--bern, bern--riga]"))
+    assert "even if you ignore MOM506" in run("render", "t.yaml", "--to", language).out

@@ -44,7 +44,10 @@ def _static_conflicts(context: CheckContext) -> Iterator[Draft]:
         at, to, other_hop = context.names((earlier_route.location, earlier_route.via, later_route.via))
         advice = f"list {listed(names)} in one of the two routes only"
         if not later_route.spells_out(dests[0]):
-            advice = f"neither pattern is narrower: list {listed(names)} by name in the table of `{at}`"
+            advice = (
+                "a second route is not a fallback: remove one of the two, "
+                f"or list {listed(names)} by name in the table of `{at}`"
+            )
         yield Draft(
             "MOM404",
             context.row_place(later),

@@ -21,5 +21,5 @@ def find(context: CheckContext) -> Iterator[Draft]:
         label="every route counts as 0 ms",
         help="give the links a `latency_ms` or the brokers a `processing_ms`, or remove `max_latency_ms`",
         affected=Affected(names),
-        data={"topic": names[0]},
+        data={"topics": tuple(sorted(names))},
     )

@@ -377,24 +377,24 @@ class SmvPathModel:
             for sender, receiver in zip(source.tolist(), dest.tolist(), strict=True)
         ]
 
-    def exempt(self, one: ArrivalSpec) -> str:
+    def exempt(self, spec: ArrivalSpec) -> str:
         """Return the NuSMV condition that skips colours with a failed source or destination, or an empty string."""
-        if not one.exempt:
+        if not spec.exempt:
             return ""
         if not self.has_colours:
             return " & FALSE"
-        return f" & !({one_of('colour', [self.symbols.colours[colour] for colour in one.exempt])})"
+        return f" & !({one_of('colour', [self.symbols.colours[colour] for colour in spec.exempt])})"
 
     def one_of_colours(self, colours: Sequence[int]) -> str:
         """Return the condition ``colour = c`` or ``colour in {c, …}``."""
         return one_of("colour", [self.symbols.colours[colour] for colour in colours])
 
-    def arrival(self, one: ArrivalSpec, *, literal: bool = False, hops: int | None = None) -> str:
+    def arrival(self, spec: ArrivalSpec, *, literal: bool = False, hops: int | None = None) -> str:
         """Return the CTL specification that a pair's message arrives, within `hops` if that is set."""
         eventually = "AF" if hops is None else f"ABF 0..{hops}"
-        source, dest = self.symbols.brokers[one.source], self.symbols.brokers[one.dest]
+        source, dest = self.symbols.brokers[spec.source], self.symbols.brokers[spec.dest]
         goal = f"src = {source} & dest = {dest} & loc = {dest}" if literal else f"loc = {dest}"
-        return f"(src = {source} & dest = {dest} & loc = {source}{self.exempt(one)}) -> {eventually} ({goal})"
+        return f"(src = {source} & dest = {dest} & loc = {source}{self.exempt(spec)}) -> {eventually} ({goal})"
 
     def needed(self) -> list[tuple[str, str]]:
         """Return the required broker pairs as `case` branches: (condition on `src`, condition on `dest`)."""
