@@ -18,6 +18,8 @@ JOURNEYS = TESTS / "journeys"
 RULES = load_rules()
 #: No input file triggers these rules; see tests/rules/test_rules.py.
 WITHOUT_TOPOLOGY = {"MOM901", "MOM902"}
+#: This rule replaces other findings in a report, and `fix` sees those instead.
+SUMMARY = "MOM411"
 #: Fixable inputs for the rules whose own examples cannot be fixed.
 ELSEWHERE: dict[str, str | Path] = {
     "MOM408": """\
@@ -101,7 +103,7 @@ def test_rules_with_a_documented_fix_are_fixed(rule: Rule, tmp_path: Path, monke
     raise AssertionError(f"no failing example of {rule.code} is fixed")
 
 
-@pytest.mark.parametrize("rule", [rule for rule in RULES if not rule.is_fixable and not rule.base])
+@pytest.mark.parametrize("rule", [rule for rule in RULES if not (rule.is_fixable or rule.base or rule.code == SUMMARY)])
 @pytest.mark.slow
 def test_rules_without_a_documented_fix_are_not_fixed(rule: Rule, tmp_path, monkeypatch) -> None:
     results = [fix_files(files) for files in failing(rule.code)]
@@ -113,6 +115,14 @@ def test_rules_without_a_documented_fix_are_not_fixed(rule: Rule, tmp_path, monk
     for found in results:
         assert number(found, rule.code, gone=True) == 0
         assert number(found, rule.code, gone=False) > 0
+
+
+@pytest.mark.slow
+def test_fix_treats_the_findings_behind_outdated_tables() -> None:
+    (result,) = fix_files(failing(SUMMARY)[0])
+    assert result.gone
+    assert SUMMARY not in {finding.code for finding in result.gone}
+    assert result.left == []
 
 
 def test_every_rule_documents_its_fix() -> None:

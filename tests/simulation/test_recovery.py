@@ -308,7 +308,7 @@ def test_the_command(script: str, capsys: pytest.CaptureFixture[str], tmp_path: 
     shown = capsys.readouterr().out
     assert "fail 2--3" in shown
     words = {"".join(node.itertext()).strip() for node in ElementTree.parse(plot).getroot().iter(SVG_TEXT)}
-    assert {"sent at", "latency; crosses: lost", "fail 2--3", "load of the busiest links, %", "1->2", "6->5"} <= words
+    assert {"sent at; a cross marks a lost packet", "latency", "fail 2--3", "link load, %", "1->2", "6->5"} <= words
     assert main([*arguments, "--protocol", "rrl,pcrt", "--runs", "3", "-f", "json", "--jobs", "2"]) == 0
     spread = json.loads(capsys.readouterr().out)["protocols"]
     assert list(spread) == ["rrl", "pcrt"]
