@@ -1,18 +1,41 @@
-"""Groups the broker tests for `pytest -n 2 --dist loadgroup`."""
+"""Shares a RabbitMQ node, and groups the broker tests for `pytest -n 2 --dist loadgroup`."""
 
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 
-#: These files start brokers on the same fixed ports.
-_FIXED_PORTS = {"test_random_edits", "test_random_rabbitmq_edits"}
+from tests.brokers.rabbitmq import server
+
+#: The files that must run in one process. Each other file is a group of its own.
+_GROUPS = {
+    "test_random_edits": "fixed-ports",
+    "test_random_rabbitmq_edits": "fixed-ports",
+    "test_amqp10": "shared-rabbitmq",
+    "test_rabbitmq": "shared-rabbitmq",
+    "test_rabbitmq_choices": "shared-rabbitmq",
+    "test_rabbitmq_outages": "shared-rabbitmq",
+}
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
-    """Keep the tests of one file together, because they share their brokers."""
+    """Keep the tests that share brokers together."""
     for item in items:
         if item.path.parent == Path(__file__).parent:
-            item.add_marker(
-                pytest.mark.xdist_group("fixed-ports" if item.path.stem in _FIXED_PORTS else item.path.stem)
-            )
+            item.add_marker(pytest.mark.xdist_group(_GROUPS.get(item.path.stem, item.path.stem)))
+
+
+@pytest.fixture(scope="session")
+def shared_rabbit(tmp_path_factory):
+    with server(tmp_path_factory.mktemp("rabbitmq")) as node:
+        yield node
+
+
+@pytest.fixture(scope="module")
+def rabbit(shared_rabbit):
+    """Lend a RabbitMQ node with default settings to a test file, and empty it afterwards."""
+    yield shared_rabbit
+    for vhost in shared_rabbit.ask("GET", "vhosts"):
+        shared_rabbit.ask("DELETE", f"vhosts/{quote(vhost['name'], safe='')}")
+    shared_rabbit.load({"vhosts": [{"name": "/"}]})

@@ -24,6 +24,8 @@ from tests.support.timing import HANG_SECONDS, stretched
 
 #: The program in Debian's /usr/sbin switches to the `rabbitmq` user. This one does not.
 _DEBIAN = {"/usr/sbin": "/usr/lib/rabbitmq/bin"}
+#: An idle Erlang scheduler spins by default, and takes the processor from the other tests.
+ERLANG_FLAGS = "+S 1:1 +SDcpu 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"
 
 
 def programs() -> Path | None:
@@ -103,7 +105,7 @@ def server(folder: Path, seconds: float = 180.0, advanced: str = "[].", settings
         **os.environ,
         "PATH": f"{installed}{os.pathsep}{os.environ['PATH']}",
         "RABBITMQ_ADVANCED_CONFIG_FILE": str(folder / "advanced.config"),
-        "RABBITMQ_CTL_ERL_ARGS": "+S 1:1 +sbwt none -kernel inet_dist_use_interface {127,0,0,1}",
+        "RABBITMQ_CTL_ERL_ARGS": ERLANG_FLAGS,
         "HOME": str(folder),
         "RABBITMQ_NODENAME": "momlint@localhost",
         "RABBITMQ_MNESIA_BASE": str(folder / "data"),
@@ -113,7 +115,7 @@ def server(folder: Path, seconds: float = 180.0, advanced: str = "[].", settings
         "ERL_EPMD_ADDRESS": "127.0.0.1",
         "RABBITMQ_ENABLED_PLUGINS_FILE": str(folder / "plugins"),
         "RABBITMQ_CONFIG_FILE": str(folder / "rabbitmq.conf"),
-        "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+S 1:1 +sbwt none -kernel inet_dist_use_interface {127,0,0,1}",
+        "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": ERLANG_FLAGS,
     }
     with (folder / "out").open("wb") as out:
         process = subprocess.Popen([program], env=environment, stdout=out, stderr=out, start_new_session=True)

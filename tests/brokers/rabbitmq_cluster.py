@@ -11,11 +11,9 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tests.brokers.processes import program
-from tests.brokers.rabbitmq import Rabbit, programs
+from tests.brokers.rabbitmq import ERLANG_FLAGS, Rabbit, programs
 from tests.support.ports import free_ports
 from tests.support.timing import HANG_SECONDS
-
-_ERLANG_FLAGS = "+S 1:1 +SDcpu 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"
 
 
 def wait_until(is_reached: Callable[[], object], what: str) -> None:
@@ -65,8 +63,8 @@ class Nodes:
             "RABBITMQ_DIST_PORT": str(distribution),
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(self._folder / "plugins"),
             "RABBITMQ_CONFIG_FILE": str(config),
-            "RABBITMQ_CTL_ERL_ARGS": _ERLANG_FLAGS,
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": _ERLANG_FLAGS,
+            "RABBITMQ_CTL_ERL_ARGS": ERLANG_FLAGS,
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": ERLANG_FLAGS,
         }
         with (self._folder / f"{name}.out").open("wb") as out:
             process = subprocess.Popen(

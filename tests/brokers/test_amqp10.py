@@ -23,7 +23,7 @@ from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from tests.brokers import activemq
 from tests.brokers.processes import program, running
-from tests.brokers.rabbitmq import Rabbit, server
+from tests.brokers.rabbitmq import Rabbit
 from tests.flow.traced import traced
 from tests.products.rabbitmq.definitions import binding, exchange, queue, shovel
 from tests.support.ports import free_ports
@@ -49,12 +49,6 @@ class Peer(NamedTuple):
     kind: str
     port: int
     config: str
-
-
-@pytest.fixture(scope="module")
-def rabbit(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rabbit]:
-    with server(tmp_path_factory.mktemp("rabbitmq")) as started:
-        yield started
 
 
 @pytest.fixture(scope="module", params=["proton", "activemq"])

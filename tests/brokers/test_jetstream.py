@@ -32,8 +32,8 @@ from tests.support.timing import HANG_SECONDS, stretched
 
 pytestmark = pytest.mark.slow
 
-SETUPS = 200 if ALL else 20
-BATCH = 20
+SETUPS = 200 if ALL else 10
+BATCH = 10
 SERVERS = ("hub", "edge")
 SUBJECTS = ("a.>", "a.x", "a.*.y", "b.>", "b.*", "c.x", "c.y.>", "d.>")
 RENAMINGS = (

@@ -21,7 +21,7 @@ from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from tests.brokers.mosquitto import on_loopback
 from tests.brokers.processes import program, running
-from tests.brokers.rabbitmq import Rabbit, server
+from tests.brokers.rabbitmq import Rabbit
 from tests.flow.traced import traced
 from tests.products.judging import copies
 from tests.products.rabbitmq.model import KEYS, Clusters, definitions, random_clusters, routed
@@ -30,12 +30,6 @@ from tests.support.timing import stretched
 
 #: What they pull from each other is of the same types; in one more, which has no shovels, of several.
 TOPOLOGIES = 5
-
-
-@pytest.fixture(scope="module")
-def rabbit(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rabbit]:
-    with server(tmp_path_factory.mktemp("rabbitmq")) as started:
-        yield started
 
 
 def predicted(

@@ -9,12 +9,12 @@ import json
 import re
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import pytest
 
-from tests.brokers.rabbitmq import Rabbit, server
+from tests.brokers.rabbitmq import Rabbit
 from tests.brokers.verdicts import codes_of
 from tests.products.rabbitmq.choices import Json, audited, broker, receiver, relaying, shovel, write
 
@@ -22,12 +22,6 @@ pytestmark = pytest.mark.slow
 
 SENT = 20
 SPILLS = {"x-dead-letter-exchange": "spill"}
-
-
-@pytest.fixture(scope="module")
-def rabbit(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rabbit]:
-    with server(tmp_path_factory.mktemp("rabbitmq")) as node:
-        yield node
 
 
 def wait_until(is_done: Callable[[], bool]) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import re
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -25,12 +25,6 @@ pytestmark = pytest.mark.slow
 
 Json = dict[str, Any]
 BOTH = {UNNOTICED, NOTICED}
-
-
-@pytest.fixture(scope="module")
-def rabbit(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rabbit]:
-    with server(tmp_path_factory.mktemp("rabbitmq")) as node:
-        yield node
 
 
 def broker(

@@ -40,6 +40,7 @@ def findings_in(folder, findings):
 @seeded
 @every_product
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_a_copied_environment_repeats_every_finding(kind, seed):
     files = environment(kind, Random(f"copy {kind} {seed}"))
     write(files, "prod")

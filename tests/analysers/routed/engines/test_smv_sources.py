@@ -178,6 +178,7 @@ class TestTriangle:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(str(p.relative_to(EXAMPLES)) for p in EXAMPLES.rglob("*.yaml")))
+@pytest.mark.exhaustive(3)
 def test_nusmv_reads_every_example(path: str) -> None:
     """NuSMV's verdicts on each rendered example match the graph engine, the SMT engine and the CTL checker."""
     source = read_source((EXAMPLES / path).read_bytes(), str(EXAMPLES / path))
