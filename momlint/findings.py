@@ -292,6 +292,8 @@ class Finding:
     is_at_cause: bool = field(default=False, hash=False, compare=False, repr=False)
     #: The name of the fault, if the rule covers several, such as ``wrong-port`` for MOM808.
     kind: str = field(default="", hash=False, compare=False, repr=False)
+    #: As in `Problem`.
+    doubts: tuple[str, ...] = field(default=(), hash=False, compare=False, repr=False)
     #: The findings with the same cause, which the report omits. Workers do not send this field, so it must be the last.
     repeats: tuple[Finding, ...] = field(
         default=(), hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
@@ -347,6 +349,8 @@ class Problem:
     fix: Fix | None = None
     #: As in `Draft`.
     kind: str = ""
+    #: What may make it untrue. Only `momlint.checks.certainty.graded` sets this.
+    doubts: tuple[str, ...] = field(default=(), hash=False, compare=False)
 
 
 @dataclass(slots=True)

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from momlint.base import resources
 from momlint.base.errors import InternalError
+from momlint.base.faults import reasons_by_kind
 from momlint.base.phrasing import phrases_in, reason_of
 from momlint.base.records import dataclass
 from momlint.findings import RENAMED_RULES, Severity
@@ -107,8 +108,8 @@ class Rule:
     def kind_of(self, message: str) -> str:
         """Return the name of a message's kind, or an empty string if the rule has no kinds or the message no reason.
 
-        A message may hold several reasons: "the client cannot connect: `hub` expects TLS". The first kind that lists
-        one of them applies. The last kind is the most general, and also takes a message with no listed reason.
+        A message may hold several reasons: "the client cannot connect: `hub` expects TLS". The first kind that one of
+        them declares applies. The last kind is the most general, and also takes a message that declares none.
         """
         if not self.kinds or not reason_of(message):
             return ""
@@ -198,7 +199,7 @@ def _kind(rule: Rule, name: str, entry: Mapping[str, str]) -> Rule:
         rule,
         id=name,
         group=rule.id,
-        reasons=frozenset(entry["reasons"].split()),
+        reasons=reasons_by_kind()[f"{rule.code}/{name}"],
         title=entry["title"],
         severity=Severity(entry["severity"]),
         why=entry["why"],

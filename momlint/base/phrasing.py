@@ -71,17 +71,23 @@ def phrases_in(text: str) -> Iterator[str]:
 
 
 @cache
-def templates() -> dict[str, str]:
-    """Return the current template of each reason."""
+def entries() -> dict[str, Any]:
+    """Return the entry of each reason: a template, or an object that `momlint.base.faults` describes."""
     import json  # imported late to keep start-up fast
 
     folder = os.path.join(os.path.dirname(os.path.dirname(__file__)), "messages")
-    by_reason: dict[str, str] = {}
+    by_reason: dict[str, Any] = {}
     for name in os.listdir(folder):
         if name.endswith(".json"):
             with open(os.path.join(folder, name), "rb") as stream:
                 by_reason.update(json.load(stream))
     return by_reason
+
+
+@cache
+def templates() -> dict[str, str]:
+    """Return the current template of each reason."""
+    return {reason: entry if isinstance(entry, str) else entry["text"] for reason, entry in entries().items()}
 
 
 def lower_first(text: str) -> str:

@@ -9,18 +9,33 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
+from momlint.base.faults import Stops, fault_of
 from momlint.findings import Problem, Severity
 from momlint.network.broker import Broker
 
 
-def graded(problem: Problem, doubt: str) -> Problem:
-    """Return a problem as an error, or as a warning if there is a doubt.
+def graded(problem: Problem, *doubts: str) -> Problem:
+    """Return a problem as an error, or as a warning if it has a doubt. Empty `doubts` do not count.
 
-    The doubt goes in the help, because the message identifies the finding in baselines.
+    The problem keeps the doubts that it already has. The help names the first, because the message identifies the
+    finding in baselines.
     """
-    if not doubt:
+    all_doubts = tuple(dict.fromkeys(filter(None, (*problem.doubts, *doubts))))
+    if not all_doubts:
         return replace(problem, severity=Severity.ERROR)
-    return replace(problem, severity=Severity.WARNING, help=f"{problem.help}; this is a fault unless {doubt}")
+    help_ = problem.help if problem.doubts else problem.help + unless(all_doubts[0])
+    return replace(problem, severity=Severity.WARNING, help=help_, doubts=all_doubts)
+
+
+def unless(doubt: str) -> str:
+    """Return the clause with which a finding's help names its doubt."""
+    return f"; this is a fault unless {doubt}"
+
+
+def stops_broker(problem: Problem) -> bool:
+    """Return whether a reader's problem keeps the whole broker from starting, unless one of its doubts is true."""
+    is_graded = bool(problem.doubts) or problem.severity in (None, Severity.ERROR)
+    return is_graded and fault_of(problem.message).stops is Stops.BROKER
 
 
 def doubt_about(brokers: Iterable[Broker | None]) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, Literal, NamedTuple
 
+from momlint.base.faults import FaultTrait, declared_fault
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrases_in, reason_of
 from momlint.base.spelling import WORD, differ_in_number, is_near, is_slip
@@ -27,9 +28,6 @@ from momlint.source.patching import Unpatchable
 from momlint.source.stores import Location
 from momlint.verdict import Condition, Standing
 
-#: The reasons of the faults that another host, or another port, can correct.
-_WRONG_HOST: Final = frozenset({"host-unresolved", "no-such-host", "no-such-pod", "no-such-service", "own-container"})
-_WRONG_PORT: Final = frozenset({"advertises-loopback", "no-listener", "other-service", "port-not-forwarded"})
 #: The registered ports of AMQP and MQTT over TLS.
 _TLS_PORTS: Final = (5671, 8883)
 
@@ -154,12 +152,13 @@ def replacements(opened: Opened, dialled: DialledAddress) -> list[list[HostPort]
     (host, port), remote = dialled.address, dialled.remote
     if not dialled.is_certain:
         raise Unpatchable("the fault is in doubt, so the address may be right")
-    if dialled.faults & _WRONG_HOST:
+    traits = {trait for reason in dialled.faults for trait in declared_fault(reason).traits}
+    if FaultTrait.WRONG_HOST in traits:
         hosts = _hosts(opened, dialled)
         with_ports = [HostPort(name, other) for name, broker in hosts.items() for other in _ports(broker, dialled)]
         return [[HostPort(name, port) for name in hosts], with_ports if port is not None else []]
     is_other_service = remote.listener is not None and not _may_serve(remote.listener, dialled)
-    if remote.broker is None or port is None or not (is_other_service or dialled.faults & _WRONG_PORT):
+    if remote.broker is None or port is None or not (is_other_service or FaultTrait.WRONG_PORT in traits):
         raise Unpatchable("a setting other than the host or the port may be wrong")
     forwarded = dict(remote.resolution.forwarded)
     if port in forwarded and remote.listener is None:

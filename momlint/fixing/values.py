@@ -12,8 +12,9 @@ from collections.abc import Iterable, Sequence
 from itertools import takewhile
 from typing import Final, NamedTuple
 
+from momlint.base.faults import FaultTrait, traits_in
 from momlint.base.hosts import is_loopback
-from momlint.base.phrasing import listed, phrases_in, reason_of
+from momlint.base.phrasing import listed, reason_of
 from momlint.effects.table import kinds
 from momlint.findings import Finding, Fix, Span
 from momlint.fixing.checker import Checker, Snapshot
@@ -110,7 +111,7 @@ class ValueFixer:
             raise Unpatchable("several settings agree on the address, so the broker's listener or name may be wrong")
         if wrong:
             return self._redirect(unit, state, finding, [*wrong.values()])
-        if {"advertises-loopback", "host-is-caller"} & {*map(reason_of, phrases_in(finding.phrase))}:
+        if FaultTrait.ADVERTISED_LOCALLY in traits_in(finding.phrase):
             raise Unpatchable("clients on the broker's machine may need the loopback address")
         if reason_of(finding.phrase) == "client-refused":
             raise Unpatchable("the client's host and port are not the cause, and `fix` never edits a credential")

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from momlint.analysers.interface import FleetServices
 from momlint.base.errors import UsageError
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.base.steps import steps_so_far
 from momlint.findings import Finding, Related, Severity
@@ -48,8 +49,6 @@ _MAX_STEPS = 1_000_000
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
 _BREAKING: Final = ("MOM1", "MOM808", "MOM813", "MOM814", "MOM815", "MOM816", "MOM9")
-#: Only a message that arrives can have these gaps. An edit that delivers it reveals them, and does not cause them.
-_ABOUT_DELIVERED: Final = ("durability-unknown", "restart-unknown")
 _REQUIREMENTS: Final = (
     "topics",
     "publications",
@@ -103,7 +102,7 @@ class EditedInput:
             (finding.code, (finding.stable_location[0], finding.stable_location[1].start.line))
             for finding in self._result.findings
             if finding.code != UNDELIVERED
-            and finding.reason not in _ABOUT_DELIVERED
+            and FaultTrait.AFTER_DELIVERY not in fault_of(finding.phrase).traits
             and (finding.severity is not Severity.NOTE or finding.code.startswith(_BREAKING))
         )
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.read_cache import real_path
 from momlint.findings import (
     Finding,
@@ -28,7 +29,6 @@ if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
 
 _TERRAFORM = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES, ".tf.json", ".tofu.json", ".tftpl", ".tpl", ".hcl")
-_NOT_IN_PLANS = ("links-not-read", "resource-type-not-read", "unlisted-name")
 
 
 def finish_deployment(result: FileResult, opened: Opened, deployment: Deployment, *, has_baseline: bool) -> None:
@@ -73,7 +73,9 @@ def _move_suppressions(result: FileResult, opened: Opened, name: str, lines: Seq
 
 def _with_plan_advice(finding: Finding) -> Finding:
     """Advise checking the plan in a note about Terraform code, unless the plan would have the same gap."""
-    if finding.code != "MOM816" or not finding.file.endswith(_TERRAFORM) or finding.reason in _NOT_IN_PLANS:
+    if finding.code != "MOM816" or not finding.file.endswith(_TERRAFORM):
+        return finding
+    if FaultTrait.ALSO_IN_PLANS in fault_of(finding.phrase).traits:
         return finding
     return replace(finding, help=f"{finding.help}; or check the output of `terraform show -json PLAN`")
 

@@ -13,7 +13,8 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 
-from momlint.base.phrasing import fields_of, phrases_in, reason_of
+from momlint.base.faults import FaultTrait, traits_in, wrong_value_in
+from momlint.base.phrasing import phrases_in, reason_of
 from momlint.findings import Finding, Problem, Related
 from momlint.inputs.overview import real_location
 from momlint.network.addresses import Address
@@ -27,19 +28,6 @@ if TYPE_CHECKING:
     from momlint.source.stores import Location
 
 _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
-#: The reasons of the closed network paths whose last related location is on the broker's side.
-_CLOSED_AT_BROKER: Final = frozenset(
-    {
-        "no-shared-network",
-        "no-such-host",
-        "no-such-service",
-        "policy-blocks-ingress",
-        "service-selects-nothing",
-        "target-port-missing",
-    }
-)
-#: The field that holds what a caller dials in vain, by the reason of its fault.
-_DIALLED: Final = {"no-listener": "port", "no-such-host": "host", "no-such-service": "name"}
 
 
 def lead_to_refusing_settings(result: FileResult, opened: Opened) -> None:
@@ -91,12 +79,16 @@ def _refusals(network: Network, opened: Opened) -> dict[Location, list[Problem]]
             setting = answer.location
         elif node not in reached and "no-listener" in reasons:
             setting = listener_of(node)
-        elif node not in reached and quoted and reasons & _CLOSED_AT_BROKER:
+        elif node not in reached and quoted and FaultTrait.CLOSED_AT_BROKER in traits_in(fault.message):
             setting = quoted[-1]
         if setting is not None:
             refused[real_location(opened, *setting)].append(fault)
     # Callers that dial different ports or hosts have each made their own mistake.
-    return {setting: faults for setting, faults in refused.items() if len({*map(_dialled, faults)}) == 1}
+    return {
+        setting: faults
+        for setting, faults in refused.items()
+        if len({wrong_value_in(fault.message) for fault in faults}) == 1
+    }
 
 
 def _answers(network: Network) -> Iterator[tuple[str, ClientCondition]]:
@@ -116,13 +108,6 @@ def _answers(network: Network) -> Iterator[tuple[str, ClientCondition]]:
                 yield peers.name_of(target), answer._replace(fault=outcome.problem)
     for hop in network.client_hops:
         yield from ((hop.node, answer) for answer in hop.conditions)
-
-
-def _dialled(fault: Problem) -> str:
-    for text in phrases_in(fault.message):
-        if field := _DIALLED.get(reason_of(text)):
-            return str(fields_of(text)[field])
-    return ""
 
 
 def _only_stated_listener(network: Network, name: str) -> Location | None:

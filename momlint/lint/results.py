@@ -136,6 +136,7 @@ def make_finding(
         anchor=anchor,
         repair=about.repair if isinstance(about, Draft) else None,
         examples=about.examples if isinstance(about, Draft) else (),
+        doubts=about.doubts if isinstance(about, Problem) else (),
         fix=about.fix if isinstance(about, Problem) else None,
         undelivered=about.undelivered if isinstance(about, Draft) else (),
         wrong_value=about.wrong_value if isinstance(about, Draft) else "",

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.causes import SharedCause
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
+from momlint.base.faults import wrong_value_in
 from momlint.base.phrasing import fields_of, phrases_in, reason_of
 from momlint.base.spelling import WORD
 from momlint.findings import Finding, Position, Related, Span
@@ -28,8 +29,6 @@ if TYPE_CHECKING:
     from momlint.lint.results import FileResult
     from momlint.source.origin import EmbeddedPiece, Sourced
 
-#: The field that holds the wrong value, by the reason of a message whose location covers other values too.
-_WRONG_FIELDS: Final = {"no-listener": "port"}
 _QUOTED: Final = re.compile(r"`([^`]+)`")
 _HOSTS: Final = re.compile(r"\0(?:[-_./]\0)+")
 
@@ -166,10 +165,7 @@ def _culprit(finding: Finding, parts: Sequence[EmbeddedPiece]) -> EmbeddedPiece 
 
 
 def _wrong_value(finding: Finding) -> str:
-    for text in phrases_in(finding.phrase):
-        if field := _WRONG_FIELDS.get(reason_of(text)):
-            return str(fields_of(text)[field])
-    return finding.wrong_value
+    return wrong_value_in(finding.phrase) or finding.wrong_value
 
 
 def _reasons(message: str) -> Iterator[str]:

@@ -7,6 +7,7 @@ from dataclasses import field
 
 from momlint.base.phrasing import phrase
 from momlint.base.records import dataclass
+from momlint.checks.certainty import graded
 from momlint.findings import Fix, Problem, ProvedStatement, Related, Severity
 from momlint.network.addresses import Address
 from momlint.network.broker import UNKNOWN_START, Broker, BrokerView, Settings
@@ -189,7 +190,9 @@ class BrokerBuilder(BrokerView):
         about: dict[str, str] | None = None,
         severity: Severity | None = None,
         fix: Fix | None = None,
+        doubt: str = "",
     ) -> None:
         """Record a fault at a location in this configuration. Use `incomplete` for a gap."""
         file, data = self.file_of(at), dict(about or {})
-        self.problems.append(Problem(code, at.span, message, help_, related, file, label, data, severity, fix))
+        problem = Problem(code, at.span, message, help_, related, file, label, data, severity, fix)
+        self.problems.append(graded(problem, doubt) if doubt else problem)

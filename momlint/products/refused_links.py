@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 from momlint.findings import Fix, Related, Severity
-from momlint.network.broker import BrokerView
+from momlint.network.broker import UNKNOWN_START, BrokerView
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
 from momlint.source.template_variables import PLACEHOLDER
 
 
 def report_refused(broker: BrokerBuilder, at: At, message: str, help_: str, *related: Related) -> None:
-    """Report MOM808 as a warning, because a proxy or a later change may let the link connect.
-
-    The link stays in the topology, so that a loop through it is still found.
-    """
-    broker.report("MOM808", at, message, help_, label="connection fails", related=related, severity=Severity.WARNING)
+    """Report a link that may not connect. It stays in the topology, so that a loop through it is still found."""
+    broker.report("MOM808", at, message, help_, label="connection fails", related=related, doubt=UNKNOWN_START)
 
 
 def report_missing(

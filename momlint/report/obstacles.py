@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.nouns import BROKER, common_noun
 from momlint.base.phrasing import counted, joined, reason_of
 from momlint.census import WorkloadRole
@@ -19,7 +20,6 @@ from momlint.meaning import FindingRole, Meaning
 from momlint.report import claims
 from momlint.verdict import Property, State, Verdict
 
-_MISSING_RIGHT: Final = ("link-lacks-right", "user-lacks-right")
 #: The first line names at most this many kinds of fault.
 _MAX_KINDS: Final = 3
 #: The verdict locates this many hidden findings.
@@ -78,8 +78,9 @@ def _obstacle(report: Report) -> str:
     }
     if Property.LOOP_FREEDOM in doubted:
         return "the links form a cycle, and only the brokers' loop prevention stops it"
-    if refused := next((finding for finding in report.findings if finding.reason in _MISSING_RIGHT), None):
-        return f"a permission is missing ({refused.code})"
+    for finding in report.findings:
+        if FaultTrait.MISSING_RIGHT in fault_of(finding.phrase).traits:
+            return f"a permission is missing ({finding.code})"
     if Property.LINKS in doubted:
         meanings = (finding.meaning for finding in report.findings)
         clauses = sorted({meaning.obstacle for meaning in meanings if Property.LINKS in meaning.doubts})

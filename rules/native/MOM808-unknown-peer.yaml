@@ -62,8 +62,6 @@ kinds:
       The first connection succeeds. The broker then sends the caller to an address that does not lead back to it.
     remedy: >-
       Advertise an address that the caller can reach, or connect to the listener for the caller's network.
-    reasons: >-
-      advertises-loopback advertises-unreachable listener-not-advertised unreachable-announcement
     file: compose.yaml
     bad: |
       services:
@@ -105,9 +103,6 @@ kinds:
       unknown hosts count as external brokers, unless the topology file sets `closed: true`.
     remedy: >-
       Correct the host. If it is right, add it to the broker's `hosts` in a topology file.
-    reasons: >-
-      broker-without-replicas no-such-host no-such-machine no-such-pod no-such-service own-container
-      service-selects-nothing unknown-address
     file: compose.yaml
     bad: |
       services:
@@ -132,10 +127,6 @@ kinds:
       The broker has no listener on the port, nothing forwards the port, or its listener serves another protocol.
     remedy: >-
       Use the port of a listener for this protocol, or add such a listener.
-    reasons: >-
-      no-listener no-local-listener no-mesh-port no-role-listener no-router-listens not-openwire other-service
-      port-as-host port-not-forwarded port-not-published protocol-not-accepted roles-differ target-port-missing
-      websocket-listener websocket-port wrong-mesh-port
     file: compose.yaml
     bad: |
       services:
@@ -163,9 +154,6 @@ kinds:
       connections.
     remedy: >-
       Put both ends on one network, allow the connection, or bind the listener to a reachable interface.
-    reasons: >-
-      internal-network local-listener local-router-port loopback-only no-shared-network policy-blocks-dns
-      policy-blocks-egress policy-blocks-ingress
     file: compose.yaml
     bad: |
       services:
@@ -196,9 +184,6 @@ kinds:
       Only one end uses TLS, or the listener requires a client certificate that the caller lacks.
     remedy: >-
       Use TLS at both ends, and give the caller a certificate if the listener requires one.
-    reasons: >-
-      bridge-uses-tls client-certificate-required client-tls-expected client-tls-unexpected port-requires-tls
-      tls-expected tls-unexpected
     file: compose.yaml
     bad: |
       services:
@@ -226,12 +211,6 @@ kinds:
       way.
     remedy: >-
       Use the credentials and the mechanism of a user that the broker declares.
-    reasons: >-
-      bridge-without-user client-password-refused client-user-of-other-service client-user-only-local
-      client-user-unlisted connector-user-unlisted connector-without-user credentials-refused credentials-required
-      learnt-login-refused listener-without-users login-entry-malformed login-fits-no-listener mechanism-not-offered
-      no-such-user not-a-leaf-user password-without-user right-cluster-login sasl-expected sasl-unexpected
-      user-of-other-service user-only-local user-required user-required-by-version user-unlisted wrong-signing-key
     file: compose.yaml
     bad: |
       services:
@@ -259,8 +238,6 @@ kinds:
       importing account. MOM830 reports other missing permissions.
     remedy: >-
       Grant the access if it is intended, or use a user or account that has it.
-    reasons: >-
-      account-without-leaves export-not-allowed link-lacks-right user-without-vhost
     file: nats.conf
     bad: |
       accounts {
@@ -281,8 +258,6 @@ kinds:
       Without the plugin, the broker does not start the link or serve the protocol.
     remedy: >-
       Enable the plugin on the broker that the finding names.
-    reasons: >-
-      bridge-plugin-off definitions-need-management plugin-disabled service-disabled upstream-without-plugin
     bad: |
       ==> compose.yaml <==
       services:
@@ -308,8 +283,6 @@ kinds:
       declares the link.
     remedy: >-
       Mount the file at the path that the broker reads, or correct the path.
-    reasons: >-
-      acceptor-store-missing config-never-loaded definitions-not-loaded image-loads-other-file link-file-missing
     bad: |
       ==> compose.yaml <==
       services:
@@ -337,13 +310,6 @@ kinds:
       does not exist.
     remedy: >-
       Correct the name, or declare the object.
-    reasons: >-
-      client-names-undeclared client-near-miss declared-vhost-misspelt empty-virtual-host exchange-not-declared
-      import-without-export no-export no-virtual-host others-declared similar-unbound undeclared-binding-end
-      undeclared-connector undeclared-remote-exchange undeclared-upstream undeclared-upstream-queue
-      undeclared-upstream-set undeclared-virtual-host unknown-account unknown-alias unknown-federation-policy
-      unknown-import-account unknown-mqtt-connector unknown-no-auth-user unknown-remote-account unlisted-cluster
-      uri-vhost-misspelt vhost-misspelt vhost-not-declared
     file: mm2.properties
     bad: |
       clusters = east, west
@@ -363,9 +329,6 @@ kinds:
       broker never gets the topic, queue or user.
     remedy: >-
       Correct the cluster's name in the resource, or add the missing section to the cluster.
-    reasons: >-
-      acls-without-authorisation cluster-label-missing cluster-misspelt cluster-reference-missing
-      entity-operator-missing
     bad: |
       ==> kafka.yaml <==
       apiVersion: kafka.strimzi.io/v1beta2
@@ -408,9 +371,6 @@ kinds:
       stream copies nothing, or stalls.
     remedy: >-
       Correct `external`, and export and import the subjects that the finding names.
-    reasons: >-
-      source-in-other-domain source-not-delivered source-own-domain source-unanswered source-unknown-domain
-      source-without-api source-without-flow-control source-without-reply
     bad: |
       ==> compose.yaml <==
       services:
@@ -442,8 +402,6 @@ kinds:
       standard topic to a FIFO queue.
     remedy: >-
       Correct the argument that the finding names.
-    reasons: >-
-      aws-deployment-refused aws-new-mapping-refused
     file: main.tf
     bad: |
       resource "aws_sns_topic" "orders" { name = "orders" }
@@ -487,11 +445,6 @@ kinds:
       the peer's maximum, and the wrong role of a router.
     remedy: >-
       Change the setting at one of the two ends.
-    reasons: >-
-      client-refused cluster-does-not-form gateway-rejects-unknown hub-refuses internal-exchange keepalive-too-long
-      lazy-bridge-never-starts leaf-too-old negative-expires no-connections-allowed not-route-container peer-refuses
-      remotes-share-account retained-will role-needs-other-mode shovel-to-internal-exchange upstream-expires-at-once
-      user-limit-zero will-qos-too-high
     bad: |
       ==> compose.yaml <==
       services:

@@ -51,9 +51,6 @@ kinds:
       No filter of the link matches the message, an entry denies it, or the link forwards only in the other direction.
     remedy: >-
       Correct the filter or its direction, or remove the entry that denies the topic.
-    reasons: >-
-      aws-message-without-attributes aws-no-match filter-rejects-fields no-filter-matches no-message-matches
-      opposite-direction topic-denied
     bad: |
       ==> edge.conf <==
       server_name: edge
@@ -79,8 +76,6 @@ kinds:
       A link adds or removes a prefix, so the message does not arrive under the name that the subscriber expects.
     remedy: >-
       Correct the prefix, or expect the remapped name.
-    reasons: >-
-      not-arriving-as topic-remapped
     bad: |
       ==> edge.conf <==
       listener 1883
@@ -113,9 +108,6 @@ kinds:
       hop by default.
     remedy: >-
       Raise the limit, or link the two brokers directly.
-    reasons: >-
-      already-visited aws-not-forwarded aws-second-hop default-ttl hop-limit-reached no-nearby-subscriber no-transit
-      same-connection virtual-hosts-as-one
     bad: |
       ==> edge.xml <==
       <broker xmlns="http://activemq.apache.org/schema/core" brokerName="edge">
@@ -155,8 +147,6 @@ kinds:
       The message reaches the broker, but the queue or stream does not exist, or no binding or subject leads to it.
     remedy: >-
       Declare the queue, and bind it to the topic.
-    reasons: >-
-      queue-not-bound queue-not-declared
     bad: |
       ==> rabbit.json <==
       {
@@ -205,8 +195,6 @@ kinds:
       message first.
     remedy: >-
       Give each subscriber or link its own group, queue or client id.
-    reasons: >-
-      client-competes client-id-clashes diverted exclusive-divert
     bad: |
       ==> compose.yaml <==
       services:
@@ -270,8 +258,6 @@ kinds:
       The client's settings name a topic or queue that nearly matches the required one, and that nothing else uses.
     remedy: >-
       Correct the name in the client's settings.
-    reasons: >-
-      client-reads-near-miss client-writes-near-miss
     bad: |
       ==> compose.yaml <==
       services:
@@ -321,8 +307,6 @@ kinds:
       The client logs in, but its user may not write or read the required topic or queue.
     remedy: >-
       Grant the right if it is intended, or correct the requirement.
-    reasons: >-
-      client-may-not-read client-may-not-read-queue client-may-not-write
     bad: |
       ==> compose.yaml <==
       services:
@@ -358,8 +342,6 @@ kinds:
       cause, the report merges the two.
     remedy: >-
       Correct the client's address or login, or add the address of a standby.
-    reasons: >-
-      client-is-stopped client-lacks-standby client-only-observes required-client-stopped
     bad: |
       ==> compose.yaml <==
       services:
@@ -392,8 +374,6 @@ kinds:
       the first broken condition.
     remedy: >-
       Correct that setting. `momlint why` lists the conditions of each hop.
-    reasons: >-
-      required-link-broken required-links-broken
     bad: |
       ==> edge.conf <==
       connection hub
@@ -421,10 +401,6 @@ kinds:
       internal RabbitMQ exchange refuses publishers.
     remedy: >-
       Grant the access to that sender, or correct the setting that the finding names.
-    reasons: >-
-      aws-bus-without-role aws-default-policy-account aws-denied aws-fifo-group-unset aws-fifo-without-deduplication
-      aws-fifo-without-group aws-managed-key aws-no-policy aws-not-allowed aws-outside-boundary aws-refused
-      aws-role-refuses-service aws-untrusting-role publisher-refused
     file: main.tf
     bad: |
       resource "aws_sns_topic" "orders" { name = "orders" }
@@ -467,9 +443,6 @@ kinds:
       No chain of links carries the topic or queue between the two.
     remedy: >-
       Add a link, or correct the requirement.
-    reasons: >-
-      cause-not-found federated-queue-unreachable idle-subscription no-declared-path no-message-arrives no-path-between
-      queue-unreachable stated-message-lost undelivered
     bad: |
       ==> compose.yaml <==
       services:

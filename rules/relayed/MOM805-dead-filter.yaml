@@ -45,8 +45,6 @@ kinds:
       The link uses the first entry that matches, so it never uses this one.
     remedy: >-
       Move the filter above the entry that shadows it, or remove it.
-    reasons: >-
-      shadowed-filter
     file: mosquitto.conf
     bad: |
       connection hub
@@ -66,11 +64,6 @@ kinds:
       reads the wrong layer of a message.
     remedy: >-
       Correct the filter, or remove it.
-    reasons: >-
-      anycast-not-federated aws-dead-filter aws-filter-misses-wrapper aws-filter-needs-array aws-no-attributes
-      aws-not-in-record aws-partly-dead-filter aws-rules-differ aws-service-events hash-starts-comment internal-topic
-      literal-prefix matches-no-topic-name no-key-crosses policy-misses-exchange prefix-matches-nothing
-      quotes-in-topic-line space-in-prefix stream-filter-dead system-topics-not-forwarded unmatched-filter
     file: mm2.properties
     bad: |
       clusters = east, west
@@ -91,8 +84,6 @@ kinds:
       The broker applies only one of the two, such as the RabbitMQ policy with the highest priority.
     remedy: >-
       Merge the two settings, or remove one.
-    reasons: >-
-      name-taken policy-overridden ttl-overridden
     file: definitions.json
     bad: |
       {
@@ -139,9 +130,6 @@ kinds:
       The link is not enabled, no policy uses it, or a setting such as a TTL of 0 stops every message.
     remedy: >-
       Complete the link's settings, or remove the link.
-    reasons: >-
-      enabled-with-space flow-disabled identity-with-one-alias no-advisories no-upstreams policy-without-include
-      shovel-without-key stream-without-policy unused-upstream upstream-pulls zero-max-hops zero-ttl
     file: activemq.xml
     bad: |
       <broker xmlns="http://activemq.apache.org/schema/core" brokerName="edge">
@@ -164,8 +152,6 @@ kinds:
       The file is in the container, but no include names it. Its settings have no effect.
     remedy: >-
       Include the file or its folder, or remove the mount.
-    reasons: >-
-      fragment-not-loaded
     bad: |
       ==> compose.yaml <==
       services:
@@ -195,8 +181,6 @@ kinds:
       The cluster has no topic of that name, so the user may lack the right that it needs.
     remedy: >-
       Correct the name, or remove the grant.
-    reasons: >-
-      grant-misses-topic grant-without-declared-topic grant-without-topic
     bad: |
       ==> kafka.yaml <==
       apiVersion: kafka.strimzi.io/v1beta2
@@ -243,8 +227,6 @@ kinds:
       Kafka compares the name literally. A `*` is a wildcard only if it is the whole name.
     remedy: >-
       Name one topic, or use a prefix pattern.
-    reasons: >-
-      grant-impossible
     bad: |
       ==> kafka.yaml <==
       apiVersion: kafka.strimzi.io/v1beta2
@@ -291,9 +273,6 @@ kinds:
       The broker accepts the setting, but does not apply it in this version or in this place.
     remedy: >-
       Rewrite the setting as the finding advises, or remove it.
-    reasons: >-
-      enable-ignored entry-needs-both-topics ignored-header policy-ignored quoted-property topic-number-ignored
-      transform-ignored under-assumption
     file: vernemq.conf
     bad: |
       plugins.vmq_bridge = on

@@ -76,7 +76,7 @@ def test_no_reported_reason_is_left_out() -> None:
     listed = {(kind.code, reason) for kind in KINDS.values() for reason in kind.reasons}
     in_source = {(code, reason) for code, reasons in reported_reasons().items() for reason in reasons}
     assert {code for code, _ in in_source} == set(RULES_WITH_KINDS)
-    assert sorted(in_source - listed) == [], "add each reason to a kind in its rule's YAML file"
+    assert sorted(in_source - listed) == [], "add `kinds` to the entry of each reason in momlint/messages/"
 
 
 def test_the_search_for_reasons_follows_a_variable() -> None:

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.hosts import is_internal, is_loopback
 from momlint.base.phrasing import phrase, reason_of
 from momlint.checks.address_problems import address_fault
@@ -151,7 +152,7 @@ def _dead_end(peers: Peers, broker: Broker, listener: Listener) -> Problem | Non
     assert address is not None
     path = path_to(peers, broker, address, broker, listener.name)
     published = peers.resolution(broker, on_machine(address))
-    if reason_of(path.reason) not in ("no-listener", "port-not-forwarded"):
+    if FaultTrait.CLOSED_PORT not in fault_of(path.reason).traits:
         return None
     if published.kind == "found" and published.path is None:
         return None

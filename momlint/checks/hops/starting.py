@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from momlint.base.phrasing import reason_of
-from momlint.checks.certainty import doubt_about, graded
-from momlint.findings import Problem, Severity
+from momlint.checks.certainty import doubt_about, graded, stops_broker
+from momlint.findings import Problem
 from momlint.network.broker import UNKNOWN_START, Broker
 from momlint.network.hop_facts import Prerequisite
 from momlint.network.locations import At
@@ -16,55 +15,13 @@ from momlint.network.peers import Peers
 from momlint.verdict import Condition, Standing
 
 _WORST_FIRST: Final = (Standing.BROKEN, Standing.ASSUMED, Standing.MET)
-#: The reasons of the refusals (MOM813) that stop a whole broker. The others may concern only a link or an object.
-_STOPS_BROKER: Final = frozenset(
-    {
-        "attribute-needs-version",
-        "bridge-without-queue",
-        "duplicate-connection-name",
-        "duplicate-connector-name",
-        "duplicate-local-client-id",
-        "element-lacks",
-        "element-not-allowed",
-        "element-out-of-order",
-        "element-repeated",
-        "export-not-allowed",
-        "file-refused",
-        "gateway-and-cluster-differ",
-        "import-cycle",
-        "invalid-prefixed-filter",
-        "line-is-no-setting",
-        "mirror-configs-missing",
-        "no-bootstrap-servers",
-        "no-clusters",
-        "no-export",
-        "no-system-account",
-        "no-uri",
-        "refused-by-assumed-version",
-        "server-count-invalid",
-        "setting-exceeds",
-        "setting-needs",
-        "setting-not-below",
-        "setting-not-in-release",
-        "setting-value-refused",
-        "unknown-account",
-        "unknown-import-account",
-        "unknown-no-auth-user",
-        "unknown-remote-account",
-        "unknown-setting-refused",
-        "value-stops-broker",
-        "wildcard-in-prefix",
-        "wrong-value",
-        "xml-id-repeated",
-    }
-)
 
 
 def start_outcomes(broker: Broker, peers: Peers) -> Iterator[tuple[Subject, ConditionOutcome]]:
     """Yield the outcome of each prerequisite, for the whole broker or for each link that needs it."""
     is_start_known = False
-    if refusal := next(filter(_stops_broker, broker.problems), None):
-        yield (broker.id, None), _refused(broker, refusal)
+    if refusals := [*filter(stops_broker, broker.problems)]:
+        yield (broker.id, None), _refused(broker, min(refusals, key=lambda refusal: len(refusal.doubts)))
     for prerequisite in broker.prerequisites:
         outcome = _outcome(broker, prerequisite)
         for at in prerequisite.links:
@@ -84,17 +41,14 @@ def start_of(brokers: Iterable[Broker], outcomes: Outcomes) -> ConditionOutcome 
     return min(starts, key=lambda outcome: _WORST_FIRST.index(outcome.standing), default=None)
 
 
-def _stops_broker(problem: Problem) -> bool:
-    is_certain = problem.code == "MOM813" and problem.severity in (None, Severity.ERROR)
-    return is_certain and reason_of(problem.message) in _STOPS_BROKER
-
-
 def _refused(broker: Broker, refusal: Problem) -> ConditionOutcome:
     """Return the outcome of a refusal that the reader has reported. It omits the message, which may quote a value."""
     files, (start, end) = [file for file, _ in broker.texts], refusal.span
     at = None
     if refusal.file in files:
         at = At(start.line - 1, start.column - 1, end.line - 1, end.column - 1, files.index(refusal.file))
+    if refusal.doubts:
+        return ConditionOutcome(Condition.START, Standing.ASSUMED, "the broker may refuse a setting", broker, at)
     return ConditionOutcome(Condition.START, Standing.BROKEN, "the broker refuses a setting", broker, at)
 
 
@@ -113,7 +67,7 @@ def _outcome(broker: Broker, prerequisite: Prerequisite) -> ConditionOutcome:
         reason=prerequisite.fault,
         broker=broker,
         at=at,
-        problem=graded(_problem(broker, prerequisite), doubt or prerequisite.doubt),
+        problem=graded(_problem(broker, prerequisite), doubt, prerequisite.doubt),
     )
 
 

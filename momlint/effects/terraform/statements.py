@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 
-from momlint.base.phrasing import reason_of
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.effects.addresses import steps_of
 from momlint.effects.records import ManagedObjects, Move, ScopedAddress, Unread
 from momlint.effects.table import kinds
@@ -22,8 +22,6 @@ _IDENTIFIER = re.compile(r"[^\W\d][\w-]*")
 _REFERENCE = re.compile(r"(?<![\w.])(\w+)\.([\w-]+)")
 #: The source of a remote module that probably declares stores.
 _STORE_SOURCE = re.compile(r"(?i)sqs|queue|topic|stream|kafka|mq\b")
-#: The reasons of the problems for which Terraform rejects a module too.
-_REJECTIONS = ("invalid-hcl", "repeated-argument", "repeated-block", "block-labels")
 #: The most module calls that are followed in one root module.
 _MAX_CALLS = 20_000
 
@@ -100,7 +98,7 @@ class StatementReader:
 def _is_invalid(module: Declarations) -> bool:
     """Return whether Terraform rejects a module for its syntax, a label or a reference to an undeclared store."""
     if module.problems:
-        return any(reason_of(problem.message) in _REJECTIONS for problem in module.problems)
+        return any(FaultTrait.INVALID_SYNTAX in fault_of(problem.message).traits for problem in module.problems)
     blocks = module.blocks.values()
     if not all(_IDENTIFIER.fullmatch(label) for block in blocks for label in block.labels):
         return True

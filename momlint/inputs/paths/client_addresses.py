@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.hosts import DOCKER_HOST, is_loopback
-from momlint.base.phrasing import phrase, reason_of
+from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest
 from momlint.findings import Related
 from momlint.inputs.addresses.dials import Answer, Dial
@@ -20,9 +21,6 @@ from momlint.inputs.paths.ends import Packaged, PackagedBroker, broken_connectio
 from momlint.inputs.paths.repository import Repository
 from momlint.network.hop_facts import NetworkPath
 from momlint.network.peers import EXTERNAL, Resolution
-
-#: These faults stop every client with the address, so it does not matter which of them uses it.
-_CLOSED_TO_ALL = ("service-selects-nothing", "target-port-missing")
 
 
 class ClientAddresses:
@@ -47,7 +45,7 @@ class ClientAddresses:
             # The deployment of the first broker reports the closed path to an external one.
             targets = resolution.targets or (brokers[0].endpoint.broker.id,)
             doubt = path.doubt or setting.default_doubt
-            if reason_of(path.reason) not in _CLOSED_TO_ALL:
+            if FaultTrait.CLOSED_TO_ALL not in fault_of(path.reason).traits:
                 doubt = doubt or setting.sharing_doubt
             return resolution._replace(targets=targets, path=path._replace(doubt=doubt))
         target = _evident(brokers, dial, host)

@@ -6,24 +6,13 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from momlint.base.phrasing import fields_of, reason_of
+from momlint.base.faults import fault_of
+from momlint.base.phrasing import fields_of
 from momlint.findings import Problem
 from momlint.products.aws.judging import Judgement
 from momlint.products.aws.model import Entity
 from momlint.verdict import Omission
 
-#: The omission for each reason that a "not checked" note can give. Other reasons are classified by the link itself.
-_BY_REASON: Final = {
-    "aws-grant-elsewhere": Omission.GRANT_ELSEWHERE,
-    "aws-declared-elsewhere": Omission.GRANT_ELSEWHERE,
-    "aws-role-elsewhere": Omission.GRANT_ELSEWHERE,
-    "aws-default-policy-unknown": Omission.UNDOCUMENTED,
-    "aws-key-with-linked-role": Omission.UNDOCUMENTED,
-    "aws-bus-without-role": Omission.UNDOCUMENTED,
-    "aws-chain-unknown": Omission.UNDOCUMENTED,
-    "aws-key-with-role": Omission.UNDOCUMENTED,
-    "aws-only-role-grants": Omission.UNDOCUMENTED,
-}
 #: Matches a destination of unknown type: a value that is not an attribute of a resource, or that comes from a lookup.
 #: In a template, only its name distinguishes a parameter from a resource.
 _OUTSIDE_VALUE: Final = re.compile(
@@ -45,8 +34,8 @@ def omission_of(judgement: Judgement, problems: Sequence[Problem], *, is_filter_
         return None
     for problem in problems:
         why = fields_of(problem.message).get("why", "")
-        if omission := _BY_REASON.get(reason_of(why)):
-            return omission
+        if omission := fault_of(why).omission:
+            return Omission(omission)
     if judgement.is_admission_unknown:
         return Omission.UNKNOWN_POLICY
     return Omission.UNKNOWN_FILTER if is_filter_unknown else Omission.UNKNOWN_VALUE

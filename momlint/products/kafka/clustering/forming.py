@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, TypeAlias
 
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase, reason_of
 from momlint.checks.hops.advertising import default_doubt, for_any_caller, listener_named, on_machine, path_to
-from momlint.findings import Severity
 from momlint.formats.containers import Container
 from momlint.network.addresses import Address, read_port
 from momlint.network.broker import Broker
@@ -47,9 +47,6 @@ _ZOOKEEPER_PORTS: Final = {
     "bitnamilegacy/zookeeper": "ZOO_PORT_NUMBER",
     "confluentinc/cp-zookeeper": "ZOOKEEPER_CLIENT_PORT",
 }
-#: The reasons of the closed paths that the bound listeners cause.
-_OF_BINDING: Final = ("local-listener", "listener-not-on-loopback")
-_OF_OTHER_HOSTS: Final = ("host-unresolved", "host-is-other-member", "host-is-no-server")
 
 
 def member_addresses(broker: Broker) -> MemberAddresses:
@@ -108,10 +105,8 @@ def check_cluster(servers: Sequence[Broker], builders: Mapping[str, BrokerBuilde
         return
     for broker, own_fault in cluster.weaknesses:
         fault = first_at.setdefault(own_fault.setting.location, own_fault)
-        advice = f"{fault.advice}; this is a fault unless the other controllers always keep their quorum"
-        builders[broker.id].report(
-            "MOM808", setting_at(broker, fault.setting), fault.why, advice, severity=Severity.WARNING
-        )
+        doubt = "the other controllers always keep their quorum"
+        builders[broker.id].report("MOM808", setting_at(broker, fault.setting), fault.why, fault.advice, doubt=doubt)
     for broker in servers:
         if broker.prerequisites and not cluster.is_shown:
             builders[broker.id].prerequisites.append(
@@ -162,7 +157,7 @@ class _Cluster:
                 path = self._path(broker, address, broker, name)
                 if self._peers.resolution(broker, address).kind == "service":
                     path = NetworkPath(is_open=False, reason=phrase("host-is-no-server", host=address.host))
-                if reason_of(path.reason) in _OF_OTHER_HOSTS and not plan.server.is_workload:
+                if FaultTrait.FOREIGN_HOST in fault_of(path.reason).traits and not plan.server.is_workload:
                     why = phrase("listener-cannot-bind", listener=name, why=path.reason)
                     advice = "bind a name of this container, or omit the host to bind all its interfaces"
                     yield broker, StartFault(plan.bound.setting, why, advice, doubt=path.doubt)
@@ -286,7 +281,7 @@ class _Cluster:
     def _is_bound_wrongly(self, member: Broker, name: str, address: Address, path: NetworkPath) -> bool:
         """Return whether a listener is to blame, and not its address: it is local, or several lines have that port."""
         if reason_of(path.reason) != "no-listener":
-            return reason_of(path.reason) in _OF_BINDING
+            return FaultTrait.WRONG_INTERFACE in fault_of(path.reason).traits
         listeners = filter(None, (listener_named(other, name) for other in self._servers if other is not member))
         lists = {server.get(VOTERS).location for server in self._servers.values() if address in server.voters.values()}
         return len(lists) > 1 or any(listener.port == address.port for listener in listeners)
