@@ -48,6 +48,8 @@ class CensusEntry(NamedTuple):
     product: str = ""
     #: The name of its deployment, or an empty string if it belongs to none.
     deployment: str = ""
+    #: The step that lets momlint read it, if one is known.
+    advice: str = ""
 
     @property
     def is_checked(self) -> bool:

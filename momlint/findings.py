@@ -351,6 +351,8 @@ class Problem:
     kind: str = ""
     #: What may make it untrue. Only `momlint.checks.certainty.graded` sets this.
     doubts: tuple[str, ...] = field(default=(), hash=False, compare=False)
+    #: The setting to edit, if that is not the location that identifies the problem.
+    blame: tuple[str, Span] | None = field(default=None, hash=False, compare=False)
 
 
 @dataclass(slots=True)
@@ -381,6 +383,8 @@ class ProvedStatement(NamedTuple):
 
     one: str
     many: str
+    #: The clauses that must be true for it to hold.
+    provisos: tuple[str, ...] = ()
 
 
 class CheckedRequirement(NamedTuple):
@@ -505,6 +509,10 @@ class Proof:
     accepted: tuple[str, ...] = ()
     #: The milliseconds of the slowest route that has a latency budget.
     slowest_ms: float = 0.0
+    #: The number of deployments and topologies in test data, which the verdict omits.
+    in_test_data: int = 0
+    #: The ``--exclude`` patterns that leave only the complete deployments of an incomplete run.
+    exclusions: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -201,6 +201,15 @@ def total_coverage(parts: Iterable[Coverage]) -> Coverage:
     return Coverage(covered, reasons, internal, internal_covered)
 
 
+class DeploymentState(NamedTuple):
+    """The verdict of one deployment or topology file. `name` is a path, and `result` is a sentence."""
+
+    name: str
+    status: Status
+    services: int
+    result: str
+
+
 class Verdict(NamedTuple):
     """What a run proved. A property that is absent was neither checked nor refuted."""
 
@@ -210,3 +219,5 @@ class Verdict(NamedTuple):
     assumptions: tuple[Assumption, ...] = ()
     coverage: Coverage = Coverage()
     census: tuple[CensusEntry, ...] = ()
+    #: The failed ones come first, and then those with the most services.
+    deployments: tuple[DeploymentState, ...] = ()

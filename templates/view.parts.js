@@ -14,7 +14,7 @@ function drawParts() {
   zones = sheet.zones.map(zoneNode);
   missing.before(...zones, ...sheet.headings.map(textLine));
   for (const [x, y, width, height] of sheet.frames) canvas.firstChild.after(s("rect", { class: "frame", x, y, width, height, rx: 10 }));
-  for (const connector of sheet.partConnectors) missing.before(cableNode(connector, `binding one-way ${estate.partLinks[connector.members[0]].kind}`));
+  for (const connector of sheet.partConnectors) missing.before(cableNode(connector, `binding one-way ${estate.partLinks[connector.members[0]].kind} ${estate.partLinks[connector.members[0]].fault}`));
   for (const shape of sheet.partBoxes) {
     const first = estate.parts[shape.members[0]];
     const group = boxNode(shape, estate.parts, `part ${first.shape} ${first.fault}`, 0);

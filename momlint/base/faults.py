@@ -36,6 +36,10 @@ class FaultTrait(enum.StrEnum):
     WRONG_INTERFACE = "wrong-interface"
     #: The host name does not belong to the server that states it.
     FOREIGN_HOST = "foreign-host"
+    #: A requirement fails because a client's setting has the field ``name`` in place of ``meant``.
+    MISSPELT_NAME = "misspelt-name"
+    #: The field ``name`` refers to no broker.
+    UNDECLARED_BROKER = "undeclared-broker"
     MISSING_RIGHT = "missing-right"
     #: Only a message that arrives can have this gap. An edit that delivers it reveals the gap, and does not cause it.
     AFTER_DELIVERY = "after-delivery"

@@ -14,14 +14,14 @@ from typing import Final, NamedTuple
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest
-from momlint.checks.certainty import doubt_about, graded
+from momlint.checks.certainty import doubt_about, doubted, graded
 from momlint.checks.client_addresses import Attempt, are_fixed, dialled_members
 from momlint.checks.hops.advertising import with_advertised
-from momlint.checks.hops.clients import judge_client
+from momlint.checks.hops.clients import blaming_port, judge_client
 from momlint.checks.hops.remote import Remotes
 from momlint.checks.hops.starting import start_of
 from momlint.checks.misspelt_names import with_near_misses
-from momlint.findings import Problem, Related, Severity
+from momlint.findings import Problem, Related
 from momlint.network.applications import Account, Application, ApplicationUse, ClientSession, SessionRefusal
 from momlint.network.broker import Broker
 from momlint.network.clusters import location_of
@@ -92,9 +92,15 @@ class _Judge:
             if positions and not hop.is_reached and any(_is_alternative(other, hop) for other in hops):
                 doubt = _USES_OTHER_ADDRESS
             for position in positions:
-                if doubt and self.problems[position].severity is Severity.ERROR:
-                    self.problems[position] = graded(self.problems[position], doubt)
+                self.problems[position] = doubted(
+                    self.problems[position], *self._pairing_doubts(application, session), doubt
+                )
         return hops
+
+    def _pairing_doubts(self, application: Application, session: ClientSession) -> list[str]:
+        """Return why a client and the brokers of a session may never run together."""
+        addresses = filter(None, (connection.address for connection in session.connections))
+        return [self._remotes.peers.resolution(application.owner, address).doubt for address in addresses]
 
     def _hop(self, application: Application, session: ClientSession) -> ClientHop:
         """Check one session's connection, login and names, and return the result.
@@ -203,7 +209,8 @@ class _Judge:
         remotes = [self._remotes.of(owner, entry.address)._replace(party="client") for entry in session.connections]
         for connection, remote in zip(session.connections, remotes, strict=True):
             outcomes = judge_client(owner, session.protocol, connection, remote)
-            attempts.append(with_advertised(outcomes, owner, connection, remote, self._remotes))
+            outcomes = with_advertised(outcomes, owner, connection, remote, self._remotes)
+            attempts.append([blaming_port(outcome, owner, connection) for outcome in outcomes])
             if remote.broker is not None and session.protocol in remote.broker.family.client_protocols:
                 # A broker that it reaches on several ports may treat it differently on each.
                 ports[remote.broker] = remote.port if ports.get(remote.broker, remote.port) == remote.port else None

@@ -27,6 +27,15 @@ def graded(problem: Problem, *doubts: str) -> Problem:
     return replace(problem, severity=Severity.WARNING, help=help_, doubts=all_doubts)
 
 
+def doubted(problem: Problem, *doubts: str) -> Problem:
+    """Add the doubts of a record that a problem rests on. A problem that could never be an error stays as it is."""
+    return graded(problem, *doubts) if any(doubts) and _may_be_error(problem) else problem
+
+
+def _may_be_error(problem: Problem) -> bool:
+    return bool(problem.doubts) or problem.severity in (None, Severity.ERROR)
+
+
 def unless(doubt: str) -> str:
     """Return the clause with which a finding's help names its doubt."""
     return f"; this is a fault unless {doubt}"
@@ -34,8 +43,7 @@ def unless(doubt: str) -> str:
 
 def stops_broker(problem: Problem) -> bool:
     """Return whether a reader's problem keeps the whole broker from starting, unless one of its doubts is true."""
-    is_graded = bool(problem.doubts) or problem.severity in (None, Severity.ERROR)
-    return is_graded and fault_of(problem.message).stops is Stops.BROKER
+    return _may_be_error(problem) and fault_of(problem.message).stops is Stops.BROKER
 
 
 def doubt_about(brokers: Iterable[Broker | None]) -> str:

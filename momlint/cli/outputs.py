@@ -59,6 +59,7 @@ def render_report(
         quiet=arguments.quiet or (arguments.changed and not report.summary.files),
         fail_on=fail_on,
         notes=notes,
+        verbose=arguments.verbose,
         statistics=arguments.statistics and also is None,
     )
 

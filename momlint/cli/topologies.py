@@ -178,6 +178,7 @@ def reading_config(path: str) -> config.Config:
         settings.base,
         exclude=settings.exclude,
         vars=settings.vars,
+        images=settings.images,
         respect_gitignore=settings.respect_gitignore,
     )
 

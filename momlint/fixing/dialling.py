@@ -9,13 +9,13 @@ from typing import Final, Literal, NamedTuple
 from momlint.base.faults import FaultTrait, declared_fault
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrases_in, reason_of
-from momlint.base.spelling import WORD, differ_in_number, is_near, is_slip
 from momlint.checks.certainty import doubt_about
 from momlint.checks.hops.advertising import path_to, with_advertised
 from momlint.checks.hops.clients import judge_client
 from momlint.checks.hops.connecting import offered_listeners
 from momlint.checks.hops.remote import Remote, Remotes
 from momlint.findings import Severity
+from momlint.fixing.misspellings import is_misspelling
 from momlint.inputs.opened import Opened
 from momlint.inputs.overview import real_location
 from momlint.network.addresses import Address
@@ -199,7 +199,7 @@ def _hosts(opened: Opened, dialled: DialledAddress) -> dict[str, Broker]:
             raise Unpatchable(f"a broker has the name `{host}`, but on another network or in another namespace")
         labels = [name for name in names if "." not in name]
         qualified = [f"{label}{dot}{domain}" for label in labels]
-        near |= {name: broker for name in (*names, *qualified) if _is_misspelling(host, name)}
+        near |= {name: broker for name in (*names, *qualified) if is_misspelling(host, name)}
         # The aliases of a service lead to the same broker, so they are no further choice.
         own = service.replica_of or service.name
         usual |= dict.fromkeys([f"{own}{dot}{domain}"] if own in labels else qualified, broker)
@@ -208,17 +208,3 @@ def _hosts(opened: Opened, dialled: DialledAddress) -> dict[str, Broker]:
     if not near:
         raise Unpatchable(f"`{host}` is no misspelling of a broker's name, so it may mean another broker")
     return near
-
-
-def _is_misspelling(host: str, name: str) -> bool:
-    """Return whether a host is one typing error from a name, and not its sibling, as ``mq-2`` and ``mq-uk`` may be."""
-    if not is_near(host, name, 1) or differ_in_number(host, name):
-        return False
-    written, meant = WORD.findall(host.lower()), WORD.findall(name.lower())
-    if len(written) != len(meant):
-        return "".join(written) == "".join(meant)
-    is_one_word = len(written) == 1
-    return all(
-        sorted(word) == sorted(other) or is_slip(word, other) or (is_one_word and len(word) != len(other))
-        for word, other in zip(written, meant, strict=True)
-    )

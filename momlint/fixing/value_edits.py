@@ -61,6 +61,14 @@ class EditableText:
         ports = self._unanchored(span, str(old.port), str(new.port))
         return [*([*hosts[:1], edit] for edit in ports), *alternatives]
 
+    def value_edit(self, span: Span, old: str, new: str) -> Patch:
+        """Return the edit that replaces a word inside `span`, or raise `Unpatchable`."""
+        start, end = self._offsets.range(span)
+        for edit in self._unanchored(span, old, new):
+            if start <= edit.start < end:
+                return edit
+        raise Unpatchable(f"a variable, an anchor or another file supplies `{old}`")
+
     def name_edit(self, span: Span, old: str, new: str) -> Patch:
         """Return the edit that renames the setting whose name or value is at `span`, or raise `Unpatchable`."""
         try:

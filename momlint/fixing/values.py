@@ -19,6 +19,7 @@ from momlint.effects.table import kinds
 from momlint.findings import Finding, Fix, Span
 from momlint.fixing.checker import Checker, Snapshot
 from momlint.fixing.dialling import DialledAddress, HostPort, dialled_addresses, replacements
+from momlint.fixing.misspellings import misspelt_broker, misspelt_client_name
 from momlint.fixing.value_edits import EditableText
 from momlint.fixing.verification import UNUSED_SUPPRESSIONS, first_regression, fixed_findings, identity, is_better
 from momlint.inputs.model import Unit
@@ -84,16 +85,19 @@ class ValueFixer:
 
     def _next_fix(self) -> ValueFix | None:
         for unit in self._checker.files:
-            if isinstance(unit, str) or not any(package.format in _FORMATS for package in unit.packages):
-                continue
+            is_packaged = not isinstance(unit, str) and any(package.format in _FORMATS for package in unit.packages)
             state = self._checker.current(unit, self._contents)
             if not state.findings:
                 continue
-            faulty = [dialled for dialled in dialled_addresses(state.opened) if dialled.faults]
+            faulty = [dialled for dialled in dialled_addresses(state.opened) if dialled.faults] if is_packaged else []
             for finding in state.findings:
                 key = *identity(finding), finding.span.start.line
+                if key in self.declined:
+                    continue
                 try:
-                    if key not in self.declined and (fix := self._fix_finding(unit, state, finding, faulty)):
+                    if names := misspelt_broker(finding, state.opened):
+                        return self._rename(finding, self._text(finding.file, unit), *names)
+                    if is_packaged and (fix := self._fix_finding(unit, state, finding, faulty)):
                         return fix
                 except Unpatchable as reason:
                     self.declined[key] = str(reason)
@@ -106,6 +110,11 @@ class ValueFixer:
         for copy in (finding, *finding.repeats):
             if copy.fix is not None and copy.fix.act == "respell":
                 return self._respell(unit, copy, copy.fix)
+        if names := misspelt_client_name(finding):
+            text = self._text(finding.file, unit)
+            if not text.is_packaging:
+                raise Unpatchable("the name is not in a Compose or Kubernetes file, so it may be right elsewhere")
+            return self._rename(finding, text, *names)
         wrong = {dialled.address: dialled for dialled in faulty if dialled.fault_location == finding.stable_location}
         if wrong and (finding.is_at_cause or any(_is_confirmed(dialled, state) for dialled in wrong.values())):
             raise Unpatchable("several settings agree on the address, so the broker's listener or name may be wrong")
@@ -116,6 +125,10 @@ class ValueFixer:
         if reason_of(finding.phrase) == "client-refused":
             raise Unpatchable("the client's host and port are not the cause, and `fix` never edits a credential")
         return None
+
+    def _rename(self, finding: Finding, text: EditableText, written: str, meant: str) -> ValueFix:
+        edit = text.value_edit(finding.span, written, meant)
+        return self._verified(finding, text, [edit], f"replace `{written}` with `{meant}`")
 
     def _respell(self, unit: Unit, finding: Finding, fix: Fix) -> ValueFix:
         parent, written, meant, *others = fix.names

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Literal
@@ -42,6 +43,17 @@ class ApiRequest(NamedTuple):
     user: str | None = None
     #: False if the call is under a condition that momlint cannot decide.
     is_certain: bool = True
+
+
+class WorkloadKind(enum.Enum):
+    """What `momlint.products.workloads` has found a container to run."""
+
+    #: The readers of the products decide whether it is a broker.
+    UNDECIDED = enum.auto()
+    #: An application or a tool. It may be a client, and its settings for a broker are unused.
+    APPLICATION = enum.auto()
+    #: It exits at once, so all its settings are unused.
+    NOTHING = enum.auto()
 
 
 class Container(NamedTuple):
@@ -102,6 +114,11 @@ class Container(NamedTuple):
     has_stable_host_name: bool | None = None
     #: Whether one name, such as that of a Kubernetes Service, leads to every replica of its workload.
     has_shared_address: bool = False
+    #: Whether its Dockerfile was read in full, and runs nothing that may change a broker.
+    is_build_plain: bool = False
+    #: Whether the ``images`` setting says what its image is.
+    is_image_stated: bool = False
+    kind: WorkloadKind = WorkloadKind.UNDECIDED
 
     @property
     def member_names(self) -> Sequence[str]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import Final
 
@@ -25,6 +26,8 @@ _START_SCRIPT: Final = re.compile(r"(?:\S*/)?(?:docker-)?(?:entrypoint|run)(?:\.
 #: The start of a command, a folder, or a wrapper such as ``exec`` or ``sh -c``.
 _BEFORE_PROGRAM: Final = r"(?:^|[/;&] ?|\bexec |sh (?:-\w*c )?)"
 _QUERY_FLAGS: Final = frozenset(("-h", "--help", "--version"))
+#: The value in the ``images`` setting for an image that holds no broker.
+APPLICATION: Final = "application"
 
 
 class Distribution(NamedTuple):
@@ -43,6 +46,8 @@ class Distribution(NamedTuple):
     programs: tuple[str, ...] = ()
     #: The flags with which those programs only use another server.
     client_flags: tuple[str, ...] = ()
+    #: The commands that need a running server, in the same form.
+    tools: tuple[str, ...] = ()
     #: The names of the Helm charts that start its server.
     charts: tuple[str, ...] = ()
     #: The custom resources from which a Kubernetes operator starts its server, as ``GROUP/Kind``.
@@ -80,9 +85,15 @@ class Distribution(NamedTuple):
 
 
 class Distributions:
-    """A table of distributions. The look-ups return only brokers."""
+    """A table of distributions. The look-ups return only brokers.
 
-    def __init__(self, entries: Iterable[Distribution]) -> None:
+    `images` is the setting of that name. Each entry has a pattern, and the stock image that it stands for or
+    `APPLICATION`.
+    """
+
+    def __init__(self, entries: Iterable[Distribution], images: Sequence[tuple[str, str]] = ()) -> None:
+        # An exact name wins over a pattern, and a longer pattern over a shorter one.
+        self._stated = sorted(images, key=lambda entry: ("*" in entry[0], -len(entry[0])))
         self._entries = tuple(entries)
         brokers = [entry for entry in self._entries if entry.ports]
         self._stock = {image for entry in self._entries for image in entry.images}
@@ -93,9 +104,20 @@ class Distributions:
     def __iter__(self) -> Iterator[Distribution]:
         return iter(self._entries)
 
+    def stated_as(self, image: str) -> str:
+        """Return what the ``images`` setting says that an image is, or an empty string."""
+        if not self._stated or not image:
+            return ""
+        spellings = [image.lower(), repository_of(image)]
+        spellings += [_MIRROR.sub("", name, count=1) for name in spellings]
+        for pattern, meant in self._stated:
+            if any(fnmatchcase(name, pattern.lower()) for name in spellings):
+                return meant
+        return ""
+
     def of_image(self, image: str) -> Distribution | None:
         """Return the broker that an image holds, on any registry. An exporter, a console or an operator holds none."""
-        parts = repository_of(image).split("/")
+        parts = repository_of(self.stated_as(image) or image).split("/")
         by_name = self._by_name.get(parts[-1]) or self._by_name.get(_BUILD_WORDS.sub("", parts[-1]))
         return self._by_image.get("/".join(parts[-2:])) or by_name
 
@@ -120,7 +142,10 @@ class Distributions:
     @cached_property
     def keywords(self) -> tuple[str, ...]:
         """Return the keywords of all distributions."""
-        return fewest_keywords(word for entry in self._entries for word in entry.keywords)
+        stated = (
+            max(re.split(r"[*?]", pattern.lower()), key=len) for pattern, meant in self._stated if meant != APPLICATION
+        )
+        return fewest_keywords((*stated, *(word for entry in self._entries for word in entry.keywords)))
 
     @cached_property
     def readable(self) -> list[tuple[Distribution, tuple[str, ...]]]:

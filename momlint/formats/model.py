@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import field
 from typing import TYPE_CHECKING
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
 #: The reason and the advice for a broker that momlint cannot read in any packaging.
 NO_READER = "momlint has no reader for its image"
-EXCLUDE = "review its settings yourself, or exclude this file if you do not deploy it"
+EXCLUDE = "review its settings yourself, and then skip its file"
 
 
 class BuildStep(NamedTuple):
@@ -132,7 +133,10 @@ class UnreadWorkload(NamedTuple):
         """Return the gap that reports an unread broker."""
         assert self.distribution is not None
         message = phrase("broker-not-read", title=self.distribution.title, name=self.name, why=self.reason)
-        return gap(self.span, message, self.advice, file=self.file, effect=Effect.OUTSIDE)
+        advice = self.advice
+        if advice == EXCLUDE:
+            advice += f" with `--exclude {shlex.quote(self.file)}`"
+        return gap(self.span, message, advice, file=self.file, effect=Effect.OUTSIDE)
 
 
 class StartFault(NamedTuple):

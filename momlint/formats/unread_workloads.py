@@ -122,7 +122,8 @@ def _workload(
     if mention.is_chart:
         # The Helm reader accounts for a chart in the repository.
         chart = None if reference.startswith((".", "/")) else distributions.of_chart(reference)
-        return chart and UnreadWorkload(name, file, span, chart, "its chart is not in the repository", _RENDER)
+        advice = _RENDER if chart and chart.reader else EXCLUDE
+        return chart and UnreadWorkload(name, file, span, chart, "its chart is not in the repository", advice)
     broker = distributions.of_container(reference, mention.command.split())
     if broker is None and not _is_client(mention, reference, distributions):
         return None

@@ -122,6 +122,7 @@ def _entry_of(workload: UnreadWorkload) -> CensusEntry:
         line=workload.span.start.line,
         reason=workload.reason[:],  # A phrase becomes plain text.
         product=workload.distribution.title if workload.distribution else "",
+        advice=workload.advice[:],
     )
 
 

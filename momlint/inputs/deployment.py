@@ -155,7 +155,9 @@ def _open(
     projects = [*read.client_projects, *read.projects]
     plain = _parts(deployment, read, assumption, description)
     # Each topology, with the documents of the topology file that apply to it.
-    shares = description.shares(plain) if description else [(part.joined, None) for part in plain]
+    shares = (
+        description.shares(plain, deployment.workload_names) if description else [(part.joined, None) for part in plain]
+    )
     parts = _with_shared_brokers([joined for joined, _ in shares])
     origins = {name: origin for project in projects for name, origin in project.origins.items()}
     origins.update(item for broker in brokers for item in broker.origins.items())

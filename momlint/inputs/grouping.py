@@ -68,16 +68,32 @@ def deployments_of(
 
     See `momlint.inputs.census` for `remainders`.
     """
-    deployments = _grouping(kinds, claimed, workspace).with_hosts(frozenset())
-    return [*deployments] if remainders else without_remainders(deployments)
+    deployments, _ = _with_test_data_apart(kinds, claimed, workspace, frozenset())
+    return deployments if remainders else without_remainders(deployments)
 
 
 def deployments_to_describe(kinds: Mapping[str, str], workspace: Workspace, hosts: DeclaredHosts) -> list[Deployment]:
     """Return the deployments that a topology file can name. Each is offered the clients that use one of the `hosts`."""
-    grouping = _grouping(kinds, (), workspace)
-    deployments = grouping.with_hosts(hosts)
-    names = workload_names(grouping.projects, deployments)
+    deployments, projects = _with_test_data_apart(kinds, (), workspace, hosts)
+    names = workload_names(projects, deployments)
     return [deployment._replace(workload_names=names) for deployment in without_remainders(deployments)]
+
+
+def _with_test_data_apart(
+    kinds: Mapping[str, str], claimed: Collection[str], workspace: Workspace, hosts: DeclaredHosts
+) -> tuple[list[Deployment], list[Project]]:
+    """Return the deployments and their projects. Test data joins a deployment only if that reads its file."""
+    deployed = {file: kind for file, kind in kinds.items() if not workspace.is_test_data(file)}
+    grouping = _grouping(deployed, claimed, workspace)
+    deployments, projects = [*grouping.with_hosts(hosts)], [*grouping.projects]
+    if len(deployed) < len(kinds):
+        used = {real_path(file) for deployment in deployments for file in deployment.files}
+        others = {file: kind for file, kind in kinds.items() if file not in deployed and real_path(file) not in used}
+        grouping, taken = _grouping(others, claimed, workspace), {deployment.name for deployment in deployments}
+        for deployment in grouping.with_hosts(hosts):
+            deployments.append(deployment._replace(name=reserve(deployment.name, taken), is_test_data=True))
+        projects += grouping.projects
+    return deployments, projects
 
 
 def _grouping(kinds: Mapping[str, str], claimed: Collection[str], workspace: Workspace) -> _Grouping:
@@ -461,8 +477,7 @@ def _with_unread(deployments: Sequence[Deployment], unread: Sequence[str]) -> li
 
 def _folder(deployment: Deployment) -> str:
     """Return the absolute path of the folder that holds a deployment's main files."""
-    packages = (member for package in deployment.packages for member in package.members)
-    files = [*(package.file for package in packages), *(loose.file for loose in deployment.loose)] or deployment.files
+    files = [*deployment.main_files]
     if deployment.server_files and not deployment.has_only_servers:
         files = [file for file in files if file not in deployment.server_files]
     return os.path.commonpath([*{enclosing_folders(file)[0] for file in files}])

@@ -70,7 +70,8 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
     if not deployments:
         raise _NotFound(phrase("no-deployment-at-path", path=written), "`momlint inspect` shows what a folder holds")
     names = listed([deployment.name for deployment in deployments], _MAX_LISTED)
-    selected = deployments if name is None else deployments_named(name, deployments)
+    deployed = [deployment for deployment in deployments if not deployment.is_test_data]
+    selected = (deployed or deployments) if name is None else deployments_named(name, deployments)
     if not selected:
         raise _NotFound(phrase("no-such-deployment", name=name, path=written, names=names), "correct `name`")
     if name is not None and not selected[0].has_only_servers:
@@ -86,7 +87,9 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
     if len(described) > 1:
         deployment = deployment._replace(name=name or os.path.basename(os.path.abspath(join(directory(file), written))))
     files = (*deployment.files, *(source.file for source in loaded.sources))
-    return deployment._replace(files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index))
+    return deployment._replace(
+        files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index), is_test_data=False
+    )
 
 
 def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[Deployment]:

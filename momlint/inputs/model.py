@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
@@ -32,6 +33,8 @@ DeclaredHosts: TypeAlias = frozenset[tuple[str, int | None, bool]]
 _MIN_READ_SECONDS = 2.0
 #: Without ``--timeout``, reading gets a minute and an allowance for each file, so that large fleets need no option.
 _DEFAULT_SECONDS, _SECONDS_PER_FILE = 60.0, 0.02
+#: The folders of input that tests read, and that nothing deploys. A stack in ``test/`` itself runs.
+_TEST_DATA = re.compile(r"(?i)(?:^|[/\\])(?:(?:test[-_]?)?fixtures|__fixtures__|test[-_]?data)[/\\]")
 
 
 class ReadTimeout(MomlintError):
@@ -62,6 +65,17 @@ class Workspace(NamedTuple):
     gitignore: bool = True
     #: What the running system keeps from an earlier revision. See `momlint.effects.resulting`.
     kept: Mapping[tuple[str, ...], Table] = {}
+    #: Each pattern of the ``images`` setting, with what its images are.
+    images: tuple[tuple[str, str], ...] = ()
+    #: The files that the user has named. They are deployed, even if they lie in test data.
+    named: tuple[str, ...] = ()
+
+    def is_test_data(self, file: str) -> bool:
+        """Return whether a file lies in a folder such as ``fixtures``, below every searched folder that contains it."""
+        if not _TEST_DATA.search(file) or os.path.normpath(file) in self.named:
+            return False
+        paths = [os.path.relpath(file, folder) for folder in self.folders if _is_below(file, folder)]
+        return bool(paths) and all(map(_TEST_DATA.search, paths))
 
     def excludes(self, file: str) -> bool:
         """Return whether an exclusion pattern matches a file."""
@@ -182,6 +196,8 @@ class Package(NamedTuple):
     surroundings: Surroundings | None = None
     #: The name of a Compose project.
     project_name: str = ""
+    #: Whether the ``images`` setting applies to one of its containers.
+    has_stated_image: bool = False
 
     @property
     def members(self) -> tuple[Package, ...]:
@@ -282,6 +298,14 @@ class Deployment(NamedTuple):
     is_remainder: bool = False
     #: The names of all workloads besides brokers at the path that its topology file names.
     workload_names: frozenset[str] = frozenset()
+    #: Whether it lies in test data. Its faults are then notes, and it does not decide the verdict.
+    is_test_data: bool = False
+
+    @property
+    def main_files(self) -> tuple[str, ...]:
+        """Return the files of its projects and standalone brokers, or else all its files."""
+        members = (member for package in self.packages for member in package.members)
+        return (*(member.file for member in members), *(loose.file for loose in self.loose)) or self.files
 
     @property
     def has_only_servers(self) -> bool:

@@ -18,6 +18,17 @@ if TYPE_CHECKING:
 
 
 @cache
+def products_with(images: tuple[tuple[str, str], ...]) -> Products:
+    """Return what the formats know about the products, with the private images of the ``images`` setting."""
+    from dataclasses import replace
+
+    from momlint.formats.distributions import Distributions
+
+    products = known_products()
+    return replace(products, distributions=Distributions(products.distributions, images)) if images else products
+
+
+@cache
 def known_products() -> Products:
     """Return what the formats know about the products."""
     from momlint.formats.known_products import Products

@@ -13,6 +13,7 @@ from typing import Final
 
 from momlint.base.phrasing import fields_of, listed
 from momlint.findings import Affected, Finding, Related, Severity, Span
+from momlint.lint.verdict import citation
 from momlint.meaning import FindingRole
 from momlint.verdict import Evidence, Property, Verdict
 
@@ -56,13 +57,18 @@ def with_merged_evidence(verdict: Verdict, findings: Sequence[Finding]) -> Verdi
     if not reported:
         return verdict
     reported |= {evidence: evidence for evidence in map(_evidence, findings)}
+    reasons = {citation(repeat): citation(finding) for finding in findings for repeat in finding.repeats}
+    reasons |= {reason: reason for reason in map(citation, findings)}
 
     def cited(evidence: Sequence[Evidence]) -> tuple[Evidence, ...]:
         return tuple(dict.fromkeys(reported.get(entry, entry) for entry in evidence))
 
     return verdict._replace(
         properties=tuple(entry._replace(findings=cited(entry.findings)) for entry in verdict.properties),
-        requirements=tuple(entry._replace(findings=cited(entry.findings)) for entry in verdict.requirements),
+        requirements=tuple(
+            entry._replace(findings=cited(entry.findings), reason=reasons.get(entry.reason, entry.reason))
+            for entry in verdict.requirements
+        ),
     )
 
 

@@ -6,7 +6,9 @@ positions in that text, and this module maps them back to the file that the user
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import os
+import posixpath
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -34,6 +36,8 @@ _TERRAFORM = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES, ".tf.json", ".tofu.json", ".
 def finish_deployment(result: FileResult, opened: Opened, deployment: Deployment, *, has_baseline: bool) -> None:
     """Record a deployment's files and baseline names, and point its findings at the files that users edit."""
     result.file, result.inputs, result.summary.files = None, deployment.files, 0
+    result.name, result.main_files, result.labels = deployment.name, deployment.main_files, _labels(deployment)
+    result.proof.assumed |= dict.fromkeys(_guesses(deployment), 0)
     result.former_names = _former_names(opened, deployment) if has_baseline else None
     guessed = _guessed_links(opened, dict(deployment.port_variants))
     result.findings = [
@@ -52,6 +56,33 @@ def finish_deployment(result: FileResult, opened: Opened, deployment: Deployment
     result.is_supplement = deployment.is_supplement
     if deployment.is_supplement and _adds_links(opened):
         withdraw_missing_paths(result, FileResult())
+
+
+def _labels(deployment: Deployment) -> tuple[str, ...]:
+    """Return the paths that can name a deployment. None of them depends on the name of the checkout's folder."""
+    files = [os.path.relpath(file).replace(os.sep, "/") for file in deployment.main_files]
+    _, colon, variant = deployment.name.rpartition(":")
+    if not colon or any(deployment.name in file for file in files):  # A folder may have a colon in its name.
+        colon = variant = ""
+    folder = posixpath.commonpath([*map(posixpath.dirname, files)])
+    if deployment.is_remainder:
+        return (files[0].partition("/templates/")[0].removesuffix("/Chart.yaml"),)
+    is_one_project = deployment.grouped_by == "compose" and len(deployment.packages) == 1
+    paths = [folder, files[0]] if folder and not is_one_project else files[:1]
+    labels = tuple(f"{path}{colon}{variant}" for path in paths)
+    # The variant of a Compose project is often the name of its last file.
+    override = posixpath.normpath(posixpath.join(folder, variant))
+    is_override = is_one_project and variant and os.path.normpath(override) in map(os.path.relpath, deployment.files)
+    return (override, *labels) if is_override else labels
+
+
+def _guesses(deployment: Deployment) -> Iterator[str]:
+    """Yield the assumptions about what the containers of a deployment are, and which of them run together."""
+    if any(package.has_stated_image for package in (*deployment.packages, *dict(deployment.clients))):
+        yield "stated-images"
+    reaches = (reach for _, clients in deployment.clients for client in clients for reach in client.reaches)
+    if any(resolution.doubt for _, _, resolution in reaches):
+        yield "started-together"
 
 
 def _own_line(finding: Finding) -> tuple[str, int]:

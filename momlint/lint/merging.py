@@ -18,6 +18,7 @@ from momlint.findings import (
 )
 from momlint.lint.assumptions import assumed_for_run
 from momlint.lint.consequences import with_merged_evidence
+from momlint.lint.environments import deployment_states, exclusions, named_results, with_environments_merged
 from momlint.lint.options import Options
 from momlint.lint.repeats import with_repeats_merged
 from momlint.lint.results import FileResult, FormerNames, Suppression, add_counts, add_problem, add_proof
@@ -85,10 +86,14 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     accepted = _accepted(checked, report.findings)
     report.proof.accepted = tuple(sorted({mask(finding.message) for finding in accepted}))
     verdicts = [_verdict_of(result, accepted, has_links=bool(report.summary.links)) for result in checked]
+    named = named_results(checked, verdicts, report.findings)
     verdicts.append(Verdict(assumptions=assumed_for_run(report.proof, report.summary)))
     census = in_order(entry for result in checked for entry in result.census)
-    report.verdict = as_reported(combine(verdicts), report.findings)._replace(census=census)
-    report.findings = with_repeats_merged(report.findings, report.proof.gaps)
+    report.verdict = as_reported(combine(verdicts), report.findings)._replace(
+        census=census, deployments=deployment_states(named)
+    )
+    report.proof.exclusions = exclusions(named)
+    report.findings = with_environments_merged(with_repeats_merged(report.findings, report.proof.gaps), named)
     report.verdict = with_merged_evidence(report.verdict, report.findings)
     mask_report(report)
     report.proof.gaps = tuple(dict.fromkeys(report.proof.gaps))

@@ -81,6 +81,9 @@ class Options:
     finds_corrections: bool = True
     #: The packaging that was read from standard input, by the file name that stands for it.
     piped: Mapping[str, bytes] = field(default_factory=dict)
+    #: As in `Workspace`.
+    images: tuple[tuple[str, str], ...] = ()
+    named: tuple[str, ...] = ()
 
     def workspace(self, contents: Mapping[str, bytes] | None = None) -> Workspace:
         """Return the settings for reading. `contents` replaces the named files on disk."""
@@ -97,6 +100,8 @@ class Options:
             ignored=self.ignored,
             exclude=self.exclude,
             gitignore=self.gitignore,
+            images=self.images,
+            named=self.named,
         )
 
     def request(self, spread: Any = None, only_delivery: tuple[str, ...] | None = None) -> Request:

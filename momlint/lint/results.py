@@ -77,6 +77,12 @@ class FileResult:
     #: See `momlint.inputs.model.Deployment.is_supplement`.
     is_supplement: bool = False
     census: Sequence[CensusEntry] = ()
+    #: The name of a deployment.
+    name: str = ""
+    #: The paths by which the verdict can name a deployment, shortest first.
+    labels: tuple[str, ...] = ()
+    #: The files that make the search find a deployment.
+    main_files: tuple[str, ...] = ()
 
 
 def add_problem(result: FileResult, problem: Problem, file: str, options: Options) -> None:
@@ -115,6 +121,8 @@ def make_finding(
     severity = about.severity if isinstance(about, Problem) else None
     if isinstance(about, Draft) and (about.noted or about.warned):
         severity = Severity.NOTE if about.noted else Severity.WARNING
+    if isinstance(about, Problem) and about.blame:
+        anchor, (file, span) = (file, span), about.blame
     meaning = rule.meaning(reason_of(message))
     kind = kind_of(about) if about else rule.kind_of(message)
     return Finding(

@@ -36,6 +36,7 @@ from momlint.lint.options import Options
 from momlint.lint.results import FileResult
 from momlint.lint.shared_scenarios import repeated_scenarios
 from momlint.lint.supplements import add_supplement
+from momlint.lint.undeployed import as_undeployed, is_undeployed
 from momlint.verdict import Property
 
 if TYPE_CHECKING:
@@ -141,7 +142,8 @@ def lint_unit(unit: Unit, options: Options, services: FleetServices = _ALONE) ->
         except OSError as error:
             return FileResult(failure=phrase("input-failed", file=first_file(unit), why=reason(error)))
         opened = open_for(read, first_file(unit), options, services) if isinstance(read, bytes) else read
-        return lint_opened(opened, options, services)
+        result = lint_opened(opened, options, services)
+        return as_undeployed(result) if is_undeployed(unit, workspace) else result
 
     return guarded(check, first_file(unit), options)
 

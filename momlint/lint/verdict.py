@@ -158,11 +158,15 @@ def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:
 
 
 def _reason(findings: Sequence[Finding]) -> str:
-    """Name the first finding behind a state. Its message may quote a secret, so this gives only its kind and line."""
+    """Name the first finding behind a state."""
     if not findings:
         return "a check refutes it"
-    first = min(findings, key=lambda finding: (finding.severity.rank, finding.sort_key))
-    return f"{first.meaning.fault} at {first.file}:{first.span.start.line} ({first.code})"
+    return citation(min(findings, key=lambda finding: (finding.severity.rank, finding.sort_key)))
+
+
+def citation(finding: Finding) -> str:
+    """Name a finding. Its message may quote a secret, so this gives only its kind and line."""
+    return f"{finding.meaning.fault} at {finding.file}:{finding.span.start.line} ({finding.code})"
 
 
 def _assumptions(proof: Proof) -> Iterator[Assumption]:

@@ -100,6 +100,8 @@ class Connection(NamedTuple):
     #: Its SASL mechanism in upper case, or `ANY_MECHANISM`. It is empty if a setting turns SASL off.
     mechanism: str | None = None
     mechanism_at: At | None = None
+    #: The setting that gives the port, if that is apart from the host.
+    port_at: At | None = None
 
 
 class Prerequisite(NamedTuple):

@@ -28,3 +28,5 @@ class InnerLink(NamedTuple):
     head: InnerPart
     label: str = ""
     is_dead_letter: bool = False
+    #: The location of its routing key.
+    location: Location | None = None

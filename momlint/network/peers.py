@@ -59,6 +59,8 @@ class Resolution(NamedTuple):
     path: NetworkPath | None = None
     #: The ids of the replicas that share the host name, if there are several. The target is one of them.
     replicas: tuple[str, ...] = ()
+    #: Why the two ends may never run together, as a clause that follows "unless".
+    doubt: str = ""
 
 
 EXTERNAL = Resolution("external")

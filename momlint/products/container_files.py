@@ -74,13 +74,22 @@ def doubt_about_container(container: Container) -> str:
         return ""
     if container.is_process or not container.image:
         return f"`{name}` has settings that these files do not show"
-    if container.is_built or not is_stock_image(container.repository):
-        return f"the custom image of `{name}` changes its settings"
-    if may_change_files(container):
+    if doubt := doubt_about_image(container):
+        return doubt
+    if may_change_files(container._replace(is_built=False)):
         return f"a script of `{name}` changes its settings"
     if not container.is_environment_known:
         return f"variables that were not read change the settings of `{name}`"
     return ""
+
+
+def doubt_about_image(container: Container) -> str:
+    """Return the doubt about a container whose image may prepare the broker in an unknown way, or an empty string."""
+    if container.declared is not None or container.is_process or not container.image:
+        return ""
+    if is_stock_image(container.repository) and (container.is_build_plain or not container.is_built):
+        return ""
+    return f"the custom image of `{container.service.value}` changes its settings"
 
 
 def may_share_folder(container: Container) -> bool:

@@ -23,13 +23,11 @@ from momlint.products.context import ReaderContext
 from momlint.products.distributions import DISTRIBUTIONS
 from momlint.products.product import Product
 from momlint.products.settings import open_config, report_unread
+from momlint.products.workloads import images_advice, is_companion_image
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
-_TOOL_IMAGE: Final = re.compile(
-    r"(?:^|[-_])(?:box|cli|clients?|exporter|reloader|surveyor|bench|dashboard|ui|webui|operator|tools?|top|sub|pub)\b"
-)
 #: Images that run something else, even if they hold a copy of a broker's configuration.
 _OTHER_IMAGE: Final = re.compile(
     r"mosquitto|vernemq|emqx|nanomq|nats|python|node|golang|rust|ruby|php|jdk|jre|"
@@ -121,7 +119,7 @@ def _invocation(program: Program, container: Container, *, is_product_image: boo
         elif runs or (commands and not _may_start_broker(program, commands)):
             return None
         is_other_image = not is_product_image and _runs_something_else(container.image_name, program.product.kind)
-        if _TOOL_IMAGE.search(container.image_name) or _is_tool(program, broker_command or ()) or is_other_image:
+        if is_companion_image(container) or _is_tool(program, broker_command or ()) or is_other_image:
             return None
     other_programs = [
         command[0]
@@ -222,7 +220,8 @@ def start(program: Program, container: Container, context: ReaderContext) -> Sta
             broker.incomplete(at, message, help_)
         elif loads_default and not is_stock:
             message = phrase("custom-image")
-            broker.incomplete(at, message, f"copy `{program.paths[0]}` from the image, and check that file")
+            help_ = images_advice(container, kind, f"mount a copy of its `{program.paths[0]}`")
+            broker.incomplete(at, message, help_)
     _report_unknown_arguments(broker, arguments or ())
     uncertain = len(broker.problems) > reported
     broker.ports_known = not uncertain and (file is not None or not broker.prerequisites)

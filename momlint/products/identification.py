@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterator
 
 from momlint.formats.commands import commands_of
-from momlint.formats.containers import Container
+from momlint.formats.containers import Container, WorkloadKind
 from momlint.formats.distributions import Distribution
 from momlint.formats.model import Service
 from momlint.products.distributions import DISTRIBUTIONS
@@ -21,6 +21,8 @@ def identify(container: Container, files: Files) -> Iterator[Product]:
     """Yield the products whose readers should be asked. The product of the container's image comes first."""
     if container.product:
         yield PRODUCTS[container.product]
+        return
+    if container.kind is not WorkloadKind.UNDECIDED:
         return
     distribution = DISTRIBUTIONS.of_image(container.image)
     own = PRODUCTS.get(distribution.reader) if distribution else None
@@ -71,6 +73,8 @@ def broker_distribution(service: Service) -> Distribution | None:
     container = service.container
     distribution = DISTRIBUTIONS.of_image(container.image)
     if distribution is None or container.product not in ("", distribution.reader):
+        return None
+    if container.kind is not WorkloadKind.UNDECIDED:
         return None
     commands = [[word.value for word in command] for command in commands_of(container)]
     if distribution.reader and commands[-1:] in ([["entrypoint"]], [[""]]):

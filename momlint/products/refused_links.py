@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from momlint.findings import Fix, Related, Severity
+from momlint.network.addresses import Address
 from momlint.network.broker import UNKNOWN_START, BrokerView
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
@@ -12,6 +13,14 @@ from momlint.source.template_variables import PLACEHOLDER
 def report_refused(broker: BrokerBuilder, at: At, message: str, help_: str, *related: Related) -> None:
     """Report a link that may not connect. It stays in the topology, so that a loop through it is still found."""
     broker.report("MOM808", at, message, help_, label="connection fails", related=related, doubt=UNKNOWN_START)
+
+
+def report_wrong_listener(broker: BrokerBuilder, address: Address, message: str, help_: str) -> None:
+    """Report an address whose listener speaks another protocol, once for all the links that use it."""
+    place = broker.file_of(address.at), address.at.span, message
+    if all((problem.file, problem.span, problem.message) != place for problem in broker.problems):
+        about, label = {"broker": address.text}, "wrong kind of port"
+        broker.report("MOM808", address.at, message, help_, label=label, about=about, doubt=UNKNOWN_START)
 
 
 def report_missing(

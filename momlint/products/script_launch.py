@@ -19,17 +19,13 @@ from momlint.products.context import ReaderContext
 from momlint.products.distributions import DISTRIBUTIONS
 from momlint.products.product import Product
 from momlint.products.text import optional_file
+from momlint.products.workloads import images_advice, is_companion_image
 from momlint.source.decoding import decode
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 
 MOUNT_CONFIG: Final = "copy the finished configuration from a running container, and check the copy"
 
-#: Words in the names of images that accompany a broker and are not one.
-_TOOL: Final = re.compile(
-    r"(?:^|[-_])(?:exporter|client|cli|operator|console|ui|admin|perf|consumer|producer|publisher|subscriber|worker"
-    r"|init|setup|monitor|proxy|connector|app|api)(?:$|[-_])|admin$"
-)
 #: Images that are known to run something else, whatever files they mount.
 _OTHER_IMAGE: Final = re.compile(
     r"zookeeper|curl|nginx|haproxy|postgres|mysql|redis"
@@ -110,7 +106,7 @@ class ScriptLaunch:
         """Return whether the command, the image or a mounted configuration shows that this is a broker."""
         if self.container.product or self.search(self.signature.server):
             return True
-        if self.search(self.signature.client) or _TOOL.search(self.image):
+        if self.search(self.signature.client) or is_companion_image(self.container):
             return False
         if re.search(self.signature.image, self.image):
             return True
@@ -202,7 +198,8 @@ class ScriptLaunch:
                 self.gap(mount, phrase("mount-unknown", mount=mount.value))
         # A custom image may hold a configuration. Report that only if none was found and no other gap is reported.
         if not (has_config or has_gap or self._gaps or self._has_published_image()):
-            self.gap(self.container.service, phrase("custom-image"))
+            help_ = images_advice(self.container, self.product.kind, "mount a copy of its configuration")
+            self.gap(self.container.service, phrase("custom-image"), help_)
         for at, message, help_ in self._gaps:
             broker.incomplete(broker.at(at), message, help_)
         return broker

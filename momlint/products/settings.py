@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from typing import Final
 
 from momlint.base.phrasing import lower_first, phrase
-from momlint.findings import Problem, Severity
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import At
 from momlint.products.builder import BrokerBuilder
@@ -96,21 +95,3 @@ def report_unknown_setting(broker: BrokerBuilder, at: At, key: str, where: str =
 def refuse(broker: BrokerBuilder, at: At, what: str, help_: str) -> None:
     """Report a setting that stops the broker from starting (MOM813)."""
     broker.report("MOM813", at, phrase("file-refused", what=what), help_)
-
-
-def report_wrong_listener(broker: BrokerBuilder, address: Address, message: str, help_: str) -> None:
-    """Report an address whose listener speaks another protocol. It is a warning, because a proxy may sit in between."""
-    file, data = broker.texts[address.at.text][0], {"broker": address.text}
-    problem = Problem(
-        code="MOM808",
-        span=address.at.span,
-        message=message,
-        help=help_,
-        related=(),
-        file=file,
-        label="wrong kind of port",
-        data=data,
-        severity=Severity.WARNING,
-    )
-    if problem not in broker.problems:
-        broker.problems.append(problem)

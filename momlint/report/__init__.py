@@ -38,12 +38,13 @@ def render(
     fail_on: FailOn = "error",
     notes: Notes = "brief",
     statistics: bool = False,
+    verbose: bool = False,
 ) -> RenderedReport:
     """Render `report` in the format `name`.
 
     Only ``sarif`` uses the catalogue `rules`. Only ``text`` uses `colour`, `width` (terminal columns) and `quiet` (no
     summary). `fail_on` selects the failures for ``junit``. `statistics` replaces the findings with a count per rule, as
-    JSON for ``json`` and as text otherwise.
+    JSON for ``json`` and as text otherwise. `verbose` gives ``text`` the full verdict.
     """
     if statistics:
         from momlint.report.statistics import render_json, render_text
@@ -57,7 +58,9 @@ def render(
         case "text":
             from momlint.report import text
 
-            return RenderedReport(text.render(report, colour=colour, width=width, quiet=quiet, notes=notes))
+            return RenderedReport(
+                text.render(report, colour=colour, width=width, quiet=quiet, notes=notes, verbose=verbose)
+            )
         case "sarif":
             from momlint.report import sarif
 

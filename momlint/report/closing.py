@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.base.nouns import common_noun
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
-from momlint.report import claims, obstacles
-from momlint.report.census import unchecked_lines
+from momlint.report import assumptions, claims, obstacles
+from momlint.report.census import unchecked_lines, unchecked_summary
+from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_lines, proved_share
+from momlint.report.folding import folded
 from momlint.report.link_coverage import covered_lines
-from momlint.verdict import State, Status
+from momlint.verdict import BASE_RUNS, State, Status
 
 #: The words that begin the verdict. Scripts search for them, so they never change and begin no other line.
 FIRST_WORDS: Final = {
@@ -26,6 +28,7 @@ FIRST_WORDS: Final = {
 INDENT: Final = "  "
 #: The verdict names this many requirements that do not hold, each for a different reason.
 REQUIREMENTS_NAMED: Final = 3
+_LINE_LENGTH: Final = 120 - len(INDENT)
 
 _WORDINGS: Final = {
     Status.PROVED: claims.proved,
@@ -57,34 +60,102 @@ def totals_line(report: Report) -> str:
     return f"Found {joined(counts)} in {files}." if counts else f"No findings in {files}."
 
 
-def proof_lines(report: Report, requirements_named: int) -> list[str]:
+def proof_lines(report: Report, requirements_named: int, *, verbose: bool = True) -> list[str]:
     """Return what was checked, if there are brokers, the verdict's sentence and its indented details, all unescaped."""
     verdict = report.verdict
-    clause, details = _WORDINGS[verdict.status](report)
-    if verdict.status is not Status.PROVED:
-        from momlint.report.requirements import requirement_lines
-
-        details += covered_lines(verdict.coverage)
-        details += requirement_lines(verdict.requirements, requirements_named)
-        if any(requirement.state is State.HOLDS for requirement in verdict.requirements):
-            details += claims.assumed_conditions(report)
-            details += claims.assumed_of_clients(verdict.requirements)
-        else:
-            details += claims.assumed_of_covered_links(report)
-    details += unchecked_lines(verdict.census)
-    details += report.proof.bounds
+    clause, details = _in_full(report, requirements_named) if verbose else _in_brief(report, requirements_named)
     details = [*dict.fromkeys(details)]
-    checked = [_checked(report)] if report.summary.brokers else []
+    if len(verdict.deployments) > 1:
+        details[:0] = deployment_lines(verdict.deployments, len(verdict.deployments) if verbose else DEPLOYMENTS_SHOWN)
+        if verdict.status is Status.INCOMPLETE and not report.failures:
+            clause = proved_share(verdict.deployments) or clause
+    checked = [_checked(report, verbose=verbose)] if report.summary.brokers else []
     return [*checked, f"{FIRST_WORDS[verdict.status]} {clause}.", *(INDENT + line for line in details)]
 
 
-def _checked(report: Report) -> str:
+def _in_full(report: Report, requirements_named: int) -> tuple[str, list[str]]:
+    verdict = report.verdict
+    clause, details = _WORDINGS[verdict.status](report)
+    if verdict.status is not Status.PROVED:
+        details += _partial_results(report, requirements_named)
+        if _claims_something(report) or verdict.status is Status.NOTHING_TO_PROVE:
+            details += assumptions.assumed_conditions(report)
+            details += assumptions.assumed_of_clients(verdict.requirements, report.proof.reaching)
+        details += assumptions.assumed_of_covered_links(report)
+        details += assumptions.assumed_recovery(verdict.assumptions)
+    return clause, [*details, *unchecked_lines(verdict.census), *_limits(report)]
+
+
+def _in_brief(report: Report, requirements_named: int) -> tuple[str, list[str]]:
+    verdict = report.verdict
+    if verdict.status is Status.PROVED:
+        clause, details = claims.proved_briefly(report)
+        last_sentences = [assumptions.assumed_briefly(report), claims.confirmation(report)]
+        if len(verdict.deployments) > 1:
+            details = _packed([*filter(None, (*details, last_sentences.pop()))])
+    else:
+        clause, details = _WORDINGS[verdict.status](report)
+        if verdict.status is Status.INCOMPLETE and len(verdict.deployments) > 1:
+            details = []  # The line of each deployment has its step.
+        details += _partial_results(report, requirements_named)
+        has_assumptions = _claims_something(report) or verdict.coverage.covered or BASE_RUNS in report.proof.assumed
+        last_sentences = (
+            [assumptions.assumed_briefly(report)] if has_assumptions and verdict.status is not Status.FAILED else []
+        )
+    details += (*unchecked_summary(verdict.census), *_limits(report))
+    last_sentences = [*filter(None, last_sentences)]
+    if last_sentences and not {*_in_full(report, requirements_named)[1]} <= {*details, *last_sentences}:
+        last_sentences.append("See `--verbose`.")
+    return clause, [*details, *_packed(last_sentences)]
+
+
+def _packed(sentences: Sequence[str]) -> list[str]:
+    """Fill lines with sentences. A sentence is divided only if it is longer than a line."""
+    lines: list[str] = []
+    for sentence in sentences:
+        if lines and len(lines[-1]) + len(sentence) < _LINE_LENGTH:
+            lines[-1] += f" {sentence}"
+        else:
+            lines += folded(sentence, _LINE_LENGTH, len(INDENT)).split("\n")
+    return lines
+
+
+def _claims_something(report: Report) -> bool:
+    """Return whether a run that is no proof still reports a requirement or a deployment as proved."""
+    verdict = report.verdict
+    return any(entry.state is State.HOLDS for entry in verdict.requirements) or bool(proved_share(verdict.deployments))
+
+
+def _partial_results(report: Report, requirements_named: int) -> list[str]:
+    from momlint.report.requirements import requirement_lines
+
+    return [
+        *covered_lines(report.verdict.coverage),
+        *requirement_lines(report.verdict.requirements, requirements_named),
+    ]
+
+
+def _limits(report: Report) -> Iterator[str]:
+    """Yield the bounds of the checks, and what the run has left out or could leave out."""
+    proof = report.proof
+    yield from proof.bounds
+    if proof.in_test_data:
+        yield f"Not counted: {counted(proof.in_test_data, 'deployment')} in test data. Name a folder to check it."
+    if proof.exclusions and report.verdict.status is Status.INCOMPLETE:
+        import shlex
+
+        options = " ".join(f"--exclude {shlex.quote(pattern)}" for pattern in proof.exclusions)
+        yield f"To check only the complete deployments, pass `{options}`."
+
+
+def _checked(report: Report, *, verbose: bool) -> str:
     """Count what was checked. Applications and clusters are counted by product, and a network by its links."""
     summary, proof = report.summary, report.proof
     resources = sum(proof.resources.values()) + len(proof.external_resources)
     parts = [counted(number, noun.singular, noun.plural) for noun, number in sorted(proof.resources.items())]
     has_only_clusters = not summary.links and sum(proof.servers.values()) > proof.server_nodes
-    if proof.servers and (proof.services or has_only_clusters):
+    has_lone_brokers = not summary.links and summary.brokers <= summary.deployments
+    if proof.servers and (proof.services or has_only_clusters or has_lone_brokers):
         counts = {
             "other broker": summary.brokers - resources - len(proof.external) - proof.server_nodes,
             "link": summary.links,
@@ -93,6 +164,9 @@ def _checked(report: Report) -> str:
             "service": proof.services,
         }
         products = [f"{title} ({counted(number, 'broker')})" for title, number in sorted(proof.servers.items())]
+        if summary.deployments > 1 and not verbose:  # Environments repeat their brokers, topics and queues.
+            products = sorted(proof.servers)
+            del counts["topic"], counts["queue"]
         others = [counted(number, noun) for noun, number in counts.items() if number > 0]
         scope = f" in {counted(summary.deployments, 'deployment')}" if summary.deployments > 1 else ""
         return f"Checked {joined([*products, *parts, *_external(proof), *others])}{scope}."

@@ -67,6 +67,7 @@ def verdict_object(verdict: Verdict) -> dict[str, Any]:
         "assumptions": [assumption._asdict() for assumption in verdict.assumptions],
         "coverage": coverage_object(verdict.coverage),
         "census": census_object(verdict.census),
+        "deployments": [entry._asdict() | {"status": entry.status.value} for entry in verdict.deployments],
     }
 
 

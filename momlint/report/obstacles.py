@@ -37,7 +37,7 @@ def failed(report: Report) -> tuple[str, list[str]]:
         kinds[named:] = [counted(sum([*counts.values()][named:]), "other fault")]
     if report.proof.unevaluated:
         lines.append("The input is also incomplete; see `momlint inspect`.")
-    return joined(kinds), [*lines, *claims.assumed_recovery(report.verdict.assumptions)]
+    return joined(kinds), lines
 
 
 def _fault_counts(report: Report) -> Counter[tuple[str, str]]:
@@ -172,8 +172,15 @@ def nothing_to_prove(report: Report) -> tuple[str, list[str]]:
     if not report.summary.brokers:
         has_brokers = any(entry.role is WorkloadRole.BROKER for entry in report.verdict.census)
         return "no broker was checked" if has_brokers else "found no brokers", []
+    if not report.summary.links and report.proof.services:
+        return "the files do not show whether a service reaches its broker", []
+    if not report.summary.links and report.proof.servers and report.summary.brokers <= report.summary.deployments:
+        subject = "the broker's" if report.summary.brokers == 1 else "each broker's"
+        if any(entry.role is WorkloadRole.CLIENT for entry in report.verdict.census):
+            return f"{subject} settings were checked, but no service is known to use it", []
+        return f"{subject} settings were checked, but no service has its address in a file that momlint reads", []
     if not report.summary.links:
-        return f"found no links between {_nodes(report)}", [*claims.assumed_conditions(report)]
+        return f"found no links between {_nodes(report)}", []
     if report.verdict.coverage.declared:
         return "every link ends outside its deployment", []
     return "no topic sends messages from one broker to another", []

@@ -101,6 +101,16 @@ def _verdict() -> dict[str, Any]:
         {
             "coverage": _link_coverage(),
             "census": _object({"brokers": by_outcome, "clients": by_outcome, "unchecked": _list(_workload())}),
+            "deployments": _list(
+                _object(
+                    {
+                        "name": _TEXT,
+                        "status": {"enum": [status.value for status in Status]},
+                        "services": _COUNT,
+                        "result": {**_TEXT, "description": "The wording can change."},
+                    }
+                )
+            ),
         },
     )
 
@@ -115,7 +125,12 @@ def _workload() -> dict[str, Any]:
             "file": _TEXT,
             "line": _POSITIVE,
         },
-        {"reason": {**_TEXT, "description": "The wording can change."}, "product": _TEXT, "deployment": _TEXT},
+        {
+            "reason": {**_TEXT, "description": "The wording can change."},
+            "product": _TEXT,
+            "deployment": _TEXT,
+            "advice": _TEXT,
+        },
     )
 
 

@@ -65,10 +65,12 @@ def render(
     width: int | None = None,
     quiet: bool = False,
     notes: Notes = "brief",
+    verbose: bool = False,
 ) -> str:
     """Render the findings by severity, the extra sections and, unless `quiet` is set, the summary.
 
     `notes` is "brief" to show only the most important notes, or "full" to show each note with its snippet.
+    `verbose` adds every claim, assumption and deployment to the verdict.
     """
     painter = _Painter(colour)
     findings = by_severity(report)
@@ -85,14 +87,14 @@ def render(
         blocks.append(f"{folded(brief.omitted_line(omitted), width, 2)}\n")
     blocks += [_section(section, painter) for section in report.sections]
     if not quiet:
-        blocks.append(_closing(report, painter, width))
+        blocks.append(_closing(report, painter, width, verbose=verbose))
     return "\n".join(blocks)
 
 
-def _closing(report: Report, painter: _Painter, width: int | None) -> str:
+def _closing(report: Report, painter: _Painter, width: int | None, *, verbose: bool) -> str:
     status = report.verdict.status
     lines = [totals_line(report)]
-    for line in verdict_lines(report):
+    for line in verdict_lines(report, verbose=verbose):
         style = _STATUS[status] if line.startswith(FIRST_WORDS[status]) else ""
         # A wrapped line is indented further than the verdict's details.
         lines.append(painter(folded(line, width, 2 * len(INDENT)), style))

@@ -28,9 +28,9 @@ def by_severity(report: Report) -> list[Finding]:
     return sorted(report.findings, key=lambda finding: finding.severity.rank)
 
 
-def verdict_lines(report: Report, requirements_named: int = REQUIREMENTS_NAMED) -> list[str]:
-    """Return what was checked and the verdict, masked and escaped. No line starts with the user's text."""
-    return [printable(mask(line)) for line in proof_lines(report, requirements_named)]
+def verdict_lines(report: Report, requirements_named: int = REQUIREMENTS_NAMED, *, verbose: bool = True) -> list[str]:
+    """Return what was checked and the verdict, masked and escaped. No line can be read as a CI command."""
+    return [printable(mask(line)) for line in proof_lines(report, requirements_named, verbose=verbose)]
 
 
 def place(finding: Finding) -> str:

@@ -62,6 +62,7 @@ class Arguments(NamedTuple):
     no_cache: bool = False
     deletions: bool = False
     base: str | None = None
+    verbose: bool = False
 
 
 def paths_of(arguments: Arguments) -> list[str]:

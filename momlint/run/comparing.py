@@ -64,6 +64,8 @@ class BaseComparison:
         self._copy: BaseCopy | None = None
         self._effects: ChangeEffects | None = None
         self._result = FileResult()
+        self._units: Sequence[Unit] = ()
+        self._edited: set[str] = set()
         #: The paths of the run that have inputs in the base.
         self._former_paths: set[str] = set()
 
@@ -87,6 +89,7 @@ class BaseComparison:
         with ExitStack() as stack:
             with paused():
                 edited = self._edited_files(options.max_bytes)
+                self._units, self._edited = units, {*edited.paths}
                 relevant = self._relevant(edited, used.union(kinds))
                 if relevant:
                     copying = copy_of_entries(self._repository, self._ref, edited.entries, options.max_bytes)
@@ -113,12 +116,22 @@ class BaseComparison:
         own.proof = Proof(assumed={BASE_RUNS: 0})
         own.sources |= _missing_sources(own, versions)
         if self._effects is not None:
+            results.append(guarded(partial(self._raise_regressions, results, options), min(self._edited), options))
             self._effects.apply_new_ignores(own)
             results = self._effects.with_resulting_state(results, own.findings, options)
         for result in results:
             result.findings = [_selected(finding, versions, options) for finding in result.findings]
             own.sources |= _missing_sources(result, versions)
         return merge([*results, own], options)
+
+    def _raise_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
+        changed = (result for result in results if not self._edited.isdisjoint(result.inputs))
+        doubted = [result for result in changed if any(finding.doubts for finding in result.findings)]
+        if doubted and self._copy is not None:
+            from momlint.run.regressions import raise_regressions
+
+            raise_regressions(doubted, self._units, self._copy, self._edited, options)
+        return FileResult()
 
     def _compare(
         self, copy: BaseCopy, edited: set[str], kinds: Mapping[str, str], units: Sequence[Unit], options: Options

@@ -50,6 +50,7 @@ DEFAULTS: dict[str, Any] = {
     "strict": False,
     "allow-empty": False,
     "vars": {},
+    "images": {},
 }
 #: The keys that a configuration file may contain.
 KEYS = tuple(DEFAULTS)
@@ -97,6 +98,7 @@ class Config(NamedTuple):
     vars: tuple[tuple[str, str], ...] = ()
     respect_gitignore: bool = True
     allow_empty: bool = False
+    images: tuple[tuple[str, str], ...] = ()
 
 
 def json_schema() -> dict[str, Any]:
@@ -153,6 +155,11 @@ def json_schema() -> dict[str, Any]:
             "type": "object",
             "description": "Values for placeholders in broker and deployment files, by `NAME` or `NAME@PATH`.",
             "additionalProperties": {"type": ["string", "integer"]},
+        },
+        "images": {
+            "type": "object",
+            "description": "What each private image is, by name or pattern: a broker's stock image, or `application`.",
+            "additionalProperties": {"type": "string", "minLength": 1},
         },
         "rules": {**patterns, "description": "Files and folders with custom rules, relative to this file."},
     }
@@ -326,6 +333,7 @@ class _Reader(NamedTuple):
             allow_empty=bool(self._flag("allow-empty")),
             respect_gitignore=self._flag("respect-gitignore") is not False,
             vars=self._vars(),
+            images=self._images(),
             jobs=self._jobs(),
             per_file_ignores=self._per_file_ignores(),
             extend_select=self._codes("extend-select") or (),
@@ -421,6 +429,25 @@ class _Reader(NamedTuple):
             # The values may be secrets, so the error does not quote them.
             raise UsageError(f"{self.file}: vars must be a table of strings; put names with dots in quotes")
         return tuple((name, str(value)) for name, value in table.items())
+
+    def _images(self) -> tuple[tuple[str, str], ...]:
+        table = self.table.get("images")
+        if table is None:
+            return ()
+        from momlint.formats.distributions import APPLICATION, repository_of
+        from momlint.products.distributions import DISTRIBUTIONS
+
+        if not isinstance(table, dict) or not all(isinstance(meant, str) for meant in table.values()):
+            raise self._fault("images", "a table of strings, with each image's name in quotes")
+        self._check_lengths("images", table)
+        for pattern, meant in table.items():
+            if meant != APPLICATION and not DISTRIBUTIONS.is_stock(meant):
+                known = [APPLICATION, *(image for entry in DISTRIBUTIONS for image in entry.images)]
+                raise UsageError(
+                    f"{self.file}: images: `{pattern}` must be `{APPLICATION}` or a stock image such as "
+                    f"`apache/kafka:3.9`, not {_brief(meant)}{did_you_mean(repository_of(meant), known)}"
+                )
+        return tuple(table.items())
 
     def _jobs(self) -> int | None:
         value = self.table.get("jobs")

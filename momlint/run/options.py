@@ -116,10 +116,20 @@ def build_options(arguments: Arguments, settings: Config, rules: Sequence[RuleNa
         variables=variables_of(settings, arguments.var_file, arguments.var),
         exclude=_exclusion_patterns(arguments.exclude, settings),
         gitignore=settings.respect_gitignore and not arguments.no_respect_gitignore,
+        images=settings.images,
+        named=_named_beside_folders(arguments),
         render=arguments.render,
         values=_values_files(arguments),
         strict=arguments.strict or bool(settings.strict),
     )
+
+
+def _named_beside_folders(arguments: Arguments) -> tuple[str, ...]:
+    """Return the files that a run names although it also searches a folder."""
+    paths = paths_of(arguments)
+    if arguments.changed or not any(map(os.path.isdir, paths)):
+        return ()
+    return tuple(os.path.normpath(path) for path in paths if os.path.isfile(path))
 
 
 def runner_options_of(arguments: Arguments, jobs: int) -> RunnerOptions | None:

@@ -229,7 +229,8 @@ class _Arrangement:
         """Group the links between visible parts by the boxes at their ends, and by their kind."""
         links = self._picture.part_links
         grouped: dict[tuple[int, int, str], list[int]] = defaultdict(list)
-        for number, link in enumerate(links):
+        # A line takes the colour of its first member.
+        for number, link in sorted(enumerate(links), key=lambda numbered: not numbered[1].fault):
             if link.tail in self._part_box and self._part_box[link.tail] != self._part_box[link.head]:
                 grouped[self._part_box[link.tail], self._part_box[link.head], link.kind].append(number)
         return [

@@ -109,6 +109,7 @@ class PartLink(NamedTuple):
     head: int
     keys: tuple[str, ...]
     kind: LinkKind = ""
+    fault: Fault = ""
 
 
 class DrawnCondition(NamedTuple):

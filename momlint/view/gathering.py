@@ -16,6 +16,7 @@ from momlint.inputs.model import first_file
 from momlint.inputs.opened import without_included
 from momlint.inputs.units import units_of
 from momlint.lint import FileResult, Options, Unit, lint_opened, merge
+from momlint.report.masking import mask_finding
 from momlint.source.collector import collector_paused
 from momlint.view.arranging import arrange
 from momlint.view.clients import add_clients
@@ -73,6 +74,8 @@ class PageContent(NamedTuple):
     findings: list[int | None]
     places: SourceLocations
     networks: list[list[LoadedTopology]]
+    #: The findings that the report has merged into one of another diagram, each with the index of its own.
+    repeats: Sequence[tuple[int, Finding]] = ()
 
     @property
     def topologies(self) -> list[LoadedTopology]:
@@ -115,7 +118,13 @@ def gather(
     deployed = _deployment_owners(checked, networks)
     owners = [deployed.get(_identity(finding), _owner(finding, networks)) for finding in report.findings]
     findings = [owner if owner is not None and owner < MAX_TOPOLOGIES else None for owner in owners]
-    content = PageContent(report, [], findings, SourceLocations(opened), networks[:MAX_TOPOLOGIES])
+    repeats = [
+        (own, repeat)
+        for finding, owner in zip(report.findings, owners, strict=True)
+        for repeat in finding.repeats
+        if (own := deployed.get(_identity(repeat))) is not None and own != owner
+    ]
+    content = PageContent(report, [], findings, SourceLocations(opened), networks[:MAX_TOPOLOGIES], repeats)
     for number in range(len(content.networks)):
         progress(f"drawing topology {number + 1} of {len(content.networks)}")
         content.pictures.append(_diagram(content, number, options, looking, wanted=pairs))
@@ -207,6 +216,7 @@ def _diagram(
     """Build the diagram of a network, mark its faults and lay it out."""
     parts, report = content.networks[number], content.report
     findings = [finding for finding, owner in zip(report.findings, content.findings, strict=True) if owner == number]
+    findings += (mask_finding(repeat, report.sources) for owner, repeat in content.repeats if owner == number)
     pictures = [
         _picture(
             loaded,

@@ -50,7 +50,10 @@ def add_parts(
                 if runner.family.inner_parts is not None:
                     parts.add_used_names(cluster.nodes, "exchange", findings)
                     parts.add_used_names(cluster.nodes, "queue", findings)
-    picture.part_links += [PartLink(tail, head, tuple(keys), kind) for (tail, head, kind), keys in parts.links.items()]
+    errors = {(finding.file, finding.span) for finding in findings if finding.severity == "error"}
+    for (tail, head, kind), keys in parts.links.items():
+        is_sound = errors.isdisjoint(parts.key_locations[tail, head, kind])
+        picture.part_links.append(PartLink(tail, head, tuple(keys), kind, "" if is_sound else "fault"))
 
 
 class _Parts:
@@ -62,6 +65,7 @@ class _Parts:
         #: The description of each queue as a store, by its broker and name.
         self._queues: dict[tuple[int, str], DrawnPart] = {}
         self.links: dict[tuple[int, int, LinkKind], dict[str, None]] = defaultdict(dict)
+        self.key_locations: dict[tuple[int, int, LinkKind], list[Location]] = defaultdict(list)
 
     def add_members(self, cluster: Cluster, zones: Mapping[str, Zone]) -> None:
         """Add the members of a cluster. One that the diagram already shows as a broker only gets its zone."""
@@ -148,7 +152,10 @@ class _Parts:
                     self._add_inner(fact)
             elif fact.tail.node in self._brokers:
                 kind: LinkKind = "dead-letter" if fact.is_dead_letter else ""
-                labels = self.links[self._add_inner(fact.tail), self._add_inner(fact.head), kind]
+                link = self._add_inner(fact.tail), self._add_inner(fact.head), kind
+                if fact.location:
+                    self.key_locations[link].append(real_location(self._opened, *fact.location))
+                labels = self.links[link]
                 if fact.label:
                     labels[mask(fact.label)] = None
 

@@ -12,7 +12,7 @@ why: >-
 remedy: >-
   Correct the name, or declare the broker under `brokers`. Ids are compared as text.
 mend: >-
-  No automatic fix: momlint cannot know whether the name is wrong or the broker is missing.
+  Corrects a name that is used once, if it is one typing error from exactly one broker. It never declares a broker.
 bad: |
   momlint: 1
   brokers: {london: , paris: }

@@ -19,6 +19,7 @@ remedy: >-
 mend: >-
   Corrects a misspelt word or a direction if only one such edit delivers the message. Otherwise it raises a hop limit,
   adds a filter, removes a deny entry, or makes a link two-way. It never adds a link or edits a requirement.
+  In a Compose or Kubernetes file, it also corrects a client's misspelt topic or queue.
 bad: |
   ==> edge.conf <==
   listener 1883

@@ -179,7 +179,7 @@ def test_the_verdict_names_the_property_and_the_engines() -> None:
     some = report(
         proof=Proof(engines=("graph", "smt"), questions=3, decided_twice=1, unconfirmed=("a", "b"), estates=1)
     )
-    assert render(some).endswith("\n  z3 confirmed part of the result.\n  Not cross-checked: a; b.\n")
+    assert render(some, verbose=True).endswith("\n  z3 confirmed part of the result.\n  Not cross-checked: a; b.\n")
     unasked = report(proof=Proof(engines=("graph",), questions=1))
     assert render(unasked).endswith("\nNot proved: no selected rule checks delivery.\n")
     specs = report(proof=Proof(engines=("ctl",), questions=1, estates=1, specifications=1))
@@ -210,14 +210,14 @@ def test_the_verdict_names_the_failure_scenarios(colours: int, promises: int, ke
 @pytest.mark.parametrize(
     ("healing", "keeping", "said"),
     [
-        (1, 0, "`after_failure: heal`"),
-        (0, 3, "`after_failure: keep`"),
-        (2, 1, "`after_failure: heal` or `after_failure: keep`"),
+        (1, 0, "brokers reroute after a failure"),
+        (0, 3, "brokers keep their routes after a failure"),
+        (2, 1, "brokers reroute after a failure or brokers keep their routes after a failure"),
     ],
 )
 def test_the_verdict_names_the_assumed_routing_behaviour(healing: int, keeping: int, said: str) -> None:
     proof = Proof(engines=("graph",), questions=1, estates=1, with_colours=1, healing=healing, keeping=keeping)
-    assert f"\n  Assumed: routes follow {said}.\n" in render(report(proof=proof))
+    assert f"\n  Assumed: {said}.\n" in render(report(proof=proof), verbose=True)
 
 
 def test_without_topics_all_pairs_are_checked() -> None:

@@ -57,6 +57,7 @@ def test_json_has_the_whole_record() -> None:
     doubted = {"topic": "flow/#", "file": "topology.yaml", "line": 5, "state": "doubted", "findings": [clash]}
     counts = {"fails": 0, "doubted": 1, "undecided": 0, "depends-on-gap": 0, "unchecked": 0, "holds": 1}
     assert in_json(VERDICT) == {
+        "deployments": [],
         "status": "not-proved",
         "properties": [
             {"name": "loop-freedom", "state": "holds", "findings": [], "engines": ["graph", "smt"]},

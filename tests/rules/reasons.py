@@ -1,4 +1,4 @@
-"""Finds the reasons that the source reports under each rule with kinds.
+"""Finds the reasons that the source reports under each rule with kinds, and under those about starting.
 
 It follows a message from the call that reports it back to `phrase`, through the variables and functions of one module.
 """
@@ -8,20 +8,25 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import momlint
 from momlint.analysers.catalogue import RULES_WITH_KINDS
 
+OF_STARTING = ("MOM813", "MOM835")
+CODES = (*RULES_WITH_KINDS, *OF_STARTING)
 #: The functions and records that other modules call to report a message, with the code that they give it.
 REPORTERS = {
     **dict.fromkeys(("report_refused", "report_missing", "report_wrong_listener", "address_fault"), "MOM808"),
     **dict.fromkeys(("RefusalWording", "SessionRefusal"), "MOM808"),
     "report_idle": "MOM805",
+    "Prerequisite": "MOM835",
     **dict.fromkeys(("gap", "incomplete", "note", "problem"), "MOM816"),
 }
 
 
+@cache
 def reported_reasons() -> dict[str, set[str]]:
     """Return the reasons of each rule."""
     reasons: dict[str, set[str]] = defaultdict(set)
@@ -29,7 +34,7 @@ def reported_reasons() -> dict[str, set[str]]:
         if file.parent.name == "simulation":  # Its `problem` reports a mistake in a script.
             continue
         text = file.read_text("utf-8")
-        if "phrase(" in text and any(word in text for word in (*RULES_WITH_KINDS, *REPORTERS)):
+        if "phrase(" in text and any(word in text for word in (*CODES, *REPORTERS)):
             for code, reason in reasons_in(text):
                 reasons[code].add(reason)
     return reasons
@@ -40,7 +45,7 @@ def reasons_in(text: str) -> Iterator[tuple[str, str]]:
     module = Module(text)
     for call, scope in module.calls:
         literals = [argument.value for argument in arguments_of(call) if isinstance(argument, ast.Constant)]
-        code = next((code for code in RULES_WITH_KINDS if code in literals), REPORTERS.get(callee(call)))
+        code = next((code for code in CODES if code in literals), REPORTERS.get(callee(call)))
         if code:
             for argument in arguments_of(call):
                 yield from ((code, reason) for reason in module.reasons(argument, scope, set()))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import runpy
 from collections import Counter
 from pathlib import Path
 
@@ -11,11 +12,13 @@ import yaml
 
 import momlint
 from momlint.analysers.catalogue import RULES_WITH_KINDS, Rule, built_in_names, load_kinds, load_rules, rule_name
-from momlint.base.phrasing import phrase, templates
+from momlint.base.faults import declared_fault
+from momlint.base.phrasing import entries, phrase, templates
 from momlint.cli import completing
 from momlint.lsp.hovering import on_finding
-from tests.rules.reasons import reasons_in, reported_reasons
+from tests.rules.reasons import OF_STARTING, reasons_in, reported_reasons
 from tests.support.commands import Run
+from tests.support.paths import CHECKOUT
 
 KINDS = {kind.id: kind for kind in load_kinds()}
 PORT, OBJECT = "wrong-port", "undeclared-object"
@@ -74,9 +77,34 @@ def test_each_listed_reason_exists_and_has_one_kind(code: str) -> None:
 @pytest.mark.slow
 def test_no_reported_reason_is_left_out() -> None:
     listed = {(kind.code, reason) for kind in KINDS.values() for reason in kind.reasons}
-    in_source = {(code, reason) for code, reasons in reported_reasons().items() for reason in reasons}
+    in_source = {(code, reason) for code in RULES_WITH_KINDS for reason in reported_reasons()[code]}
     assert {code for code, _ in in_source} == set(RULES_WITH_KINDS)
     assert sorted(in_source - listed) == [], "add `kinds` to the entry of each reason in momlint/messages/"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", OF_STARTING)
+def test_each_refusal_declares_what_it_stops(code: str) -> None:
+    assert reported_reasons()[code]
+    assert sorted(reason for reason in reported_reasons()[code] if declared_fault(reason).stops is None) == []
+
+
+def test_each_entry_declares_only_known_facts() -> None:
+    selectors = {f"{kind.code}/{kind.id}" for kind in KINDS.values()}
+    for reason, entry in entries().items():
+        fault = declared_fault(reason)
+        assert isinstance(entry, str) or entry.keys() <= {"text", *fault._fields}, reason
+        assert selectors.issuperset(fault.kinds), reason
+        assert not fault.wrong_field or f"{{{fault.wrong_field}}}" in templates()[reason], reason
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["wrong-port", "no-listener"])
+def test_a_name_leads_to_its_code_and_its_tests(name: str) -> None:
+    places = runpy.run_path(str(CHECKOUT / "scripts/find_fault.py"))["places"](name)
+    assert any(place.startswith("momlint/checks/hops/connecting.py:") for place in places["Reported"])
+    assert any(place.startswith("momlint/messages/") for place in places["Declared"])
+    assert len(places["Tested"]) > 1
 
 
 def test_the_search_for_reasons_follows_a_variable() -> None:
@@ -86,7 +114,7 @@ def test_the_search_for_reasons_follows_a_variable() -> None:
         message = phrase("second") if is_old else phrase("third")
         broker.report("MOM805", at, message)
     """
-    assert [*reasons_in(source)] == [("MOM805", "second"), ("MOM805", "third")]
+    assert [*reasons_in(source)] == [("MOM813", "first"), ("MOM805", "second"), ("MOM805", "third")]
 
 
 def test_the_first_kind_with_a_reason_of_the_message_applies() -> None:

@@ -34,6 +34,7 @@ rules = ["ci/rules"]
 strict = true
 allow-empty = true
 vars = {HUB = "hub.example"}
+images = {"acme/bus" = "nats:2.10"}
 [severity]
 MOM5 = "warning"
 [per-file-ignores]

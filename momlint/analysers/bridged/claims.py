@@ -42,8 +42,7 @@ def _durable(topology: Topology, *, has_restarts: bool) -> ProvedStatement:
         event = "the outage of any one link"
         conditions.append("brokers stay up")
     conditions.append("topics retain the records" if topology.syntax == "kafka" else "queues have room")
-    clause = f"{event}, if {joined(conditions)}"
-    return ProvedStatement(f"durable route survives {clause}", f"durable routes survive {clause}")
+    return ProvedStatement(f"durable route survives {event}", f"durable routes survive {event}", tuple(conditions))
 
 
 def _unknown_publishers(topology: Topology) -> set[str]:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
+from momlint.base.faults import FaultTrait, traits_in
 from momlint.base.phrasing import phrase
 from momlint.checks.hops.connecting import connect_outcome, unreachable_outcomes
 from momlint.checks.hops.logging_in import login_outcome
@@ -77,6 +79,16 @@ def judge_client(owner: Broker, protocol: str, connection: Connection, remote: R
         return [connect, _assumed(Condition.LOGIN, f"momlint does not check the clients of `{remote.name}`")]
     login = login_outcome(owner, connection, remote._replace(listener=sole))
     return [connect, login._replace(problem=None) if connect.standing is Standing.BROKEN else login]
+
+
+def blaming_port(outcome: ConditionOutcome, owner: Broker, connection: Connection) -> ConditionOutcome:
+    """Point the fault of a wrong port at the port's own setting, if the client has one."""
+    problem, at = outcome.problem, connection.port_at
+    if problem is None or at is None or problem.span != connection.at.span:
+        return outcome
+    if FaultTrait.WRONG_PORT not in traits_in(problem.message):
+        return outcome
+    return outcome._replace(problem=replace(problem, blame=(owner.file_of(at), at.span)))
 
 
 @lru_cache(maxsize=64)

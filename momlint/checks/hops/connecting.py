@@ -87,7 +87,7 @@ def _closed_by_packaging(broker: Broker, address: Address, remote: Remote) -> Pr
         return graded(problem, _doubt_about_caller(broker, remote))
     if path is not None and path.is_open is False:
         problem = address_fault(broker, address, path.reason, path.advice, "connection fails")
-        return graded(replace(problem, related=path.settings), path.doubt or _doubt_about_caller(broker, remote))
+        return graded(replace(problem, related=path.settings), path.doubt, _doubt_about_caller(broker, remote))
     return None
 
 
@@ -107,7 +107,7 @@ def _closed_port(broker: Broker, connection: Connection, address: Address, remot
     if remote.party == "link":
         help_ = f"correct the port; if a proxy forwards it, {manifest_advice(remote.peers, broker, target, address)}"
     label = f"the broker listens on {listed([*map(str, sorted(target.ports))], plain=True) or 'no port'}"
-    return graded(address_fault(broker, address, message, help_, label), remote.doubt(broker))
+    return graded(address_fault(broker, address, message, help_, label), *remote.doubts(broker))
 
 
 def offered_listeners(broker: Broker) -> list[Listener]:
@@ -155,7 +155,7 @@ def _bound_to_loopback(
     message = phrase("local-listener", broker=remote.name, port=remote.port)
     source = "this broker" if remote.party == "link" else "the client"
     help_ = f"bind the listener to an address that {source} can reach, and require a login there"
-    problem = graded(address_fault(broker, address, message, help_, "connection fails"), remote.doubt(broker))
+    problem = graded(address_fault(broker, address, message, help_, "connection fails"), *remote.doubts(broker))
     problem = replace(problem, related=(target.related(bound, "bound to loopback"),))
     return ConditionOutcome(
         condition=Condition.CONNECT, standing=Standing.BROKEN, reason=message, broker=target, at=bound, problem=problem

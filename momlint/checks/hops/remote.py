@@ -71,10 +71,11 @@ class Remote(NamedTuple):
     #: What reasons and advice call the end that connects.
     party: Literal["link", "client"] = "link"
 
-    def doubt(self, caller: Broker) -> str:
-        """Return what may let a connection work although the files refuse it, or an empty string."""
-        doubt = doubt_about([self.broker, caller] if self.party == "link" else [self.broker])
-        return doubt or ("" if self.is_direct else "the address leads to a proxy or to another broker")
+    def doubts(self, caller: Broker) -> list[str]:
+        """Return what may let a connection work although the files refuse it."""
+        ends = [self.broker, caller] if self.party == "link" else [self.broker]
+        doubts = [doubt_about([end]) for end in ends]
+        return doubts if self.is_direct else [*doubts, "the address leads to a proxy or to another broker"]
 
     @property
     def name(self) -> str:
@@ -202,7 +203,7 @@ def refusal(
         label="connection fails",
         data={"broker": wording.about} if wording.about else {},
     )
-    problem = graded(problem, remote.doubt(broker))
+    problem = graded(problem, *remote.doubts(broker))
     if cause is None:
         return ConditionOutcome(
             condition, standing=Standing.BROKEN, reason=message, broker=broker, at=at, problem=problem

@@ -68,7 +68,17 @@ CHECK_SECTIONS = {
         "max_file_mb",
         "stdin_filename",
     ),
-    "Reports": ("output", "also", "notes", "statistics", "coverage", "report", "explain_transients", "certificate"),
+    "Reports": (
+        "output",
+        "also",
+        "notes",
+        "verbose",
+        "statistics",
+        "coverage",
+        "report",
+        "explain_transients",
+        "certificate",
+    ),
     "Hooks and CI": ("fail_on", "baseline", "allow_empty", "changed", "deletions", "force_exclude", "estates_only"),
     "Engines": ("timeout", "engine", "solver", "nusmv", "bound", "protocol"),
     "Cache and workers": (
@@ -169,6 +179,9 @@ def check(
     ] = None,
     quiet: Annotated[
         bool, typer.Option("--quiet", "-q", help="Print only findings, without summary, remarks or progress.")
+    ] = False,
+    verbose: Annotated[
+        bool, typer.Option("--verbose", help="List every claim, assumption and deployment in the verdict.")
     ] = False,
     notes: Annotated[
         str | None,

@@ -40,7 +40,7 @@ def _rows(settings: Config) -> list[tuple[str, Any, str]]:
     for key in config.KEYS:
         is_set = key in settings.given
         value = getattr(settings, key.replace("-", "_"), None) if is_set else DEFAULTS[key]
-        if key in ("severity", "per-file-ignores"):
+        if key in ("severity", "per-file-ignores", "images"):
             value = dict(value or ())
         if key == "vars":
             value = {name: mask(f"{name.partition(MARK)[0]}={text}").partition("=")[2] for name, text in settings.vars}

@@ -33,12 +33,19 @@ _GENERATES = re.compile(r"\b(?:curl|wget|python[\d.]*|ruby|node|j2|envtpl|gompla
 _INSTALLS = r"\bapt(?:-get)? [^;&|]{0,100}install [^;&|]{0,1000}(?<!\S)%s(?![\w-])"
 #: The effect of a link or an API call depends on the running container. `find` and `xargs` hide the edited file.
 _UNSUPPORTED = re.compile(r"\b(?:ln|find|xargs)\s|/api/")
+_HOUSEKEEPING = lazy_pattern(r"(?:chmod|chown|chgrp|mkdir|apk|apt-get|apt) [^|>`(&]*|rm -rf /var/lib/apt/lists/\*")
 
 
 def command_of(arguments: Scalar) -> list[Scalar]:
     """Return the words of a command in exec form or shell form."""
     words = exec_form(arguments)
     return [arguments.with_value("/bin/sh"), arguments.with_value("-c"), arguments] if words is None else words
+
+
+def is_housekeeping(instruction: Instruction) -> bool:
+    """Return whether a ``RUN`` only creates folders, sets permissions or installs packages of the base system."""
+    commands = re.split(r"&&|;|\n", _script(instruction))
+    return all(_HOUSEKEEPING.fullmatch(command.strip()) for command in commands if command.strip())
 
 
 def generator_in(steps: Sequence[BuildStep], products: Products) -> Generator | None:

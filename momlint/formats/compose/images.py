@@ -46,6 +46,13 @@ class BuiltImage:
     triggers: tuple[Instruction, ...] = ()
     steps: tuple[BuildStep, ...] = ()
     context: BuildContext | None = field(default=None, compare=False)
+    #: Whether a ``RUN`` may change a broker, for example by enabling a plugin.
+    has_changing_step: bool = field(default=False, compare=False)
+
+    @property
+    def is_plain(self) -> bool:
+        """Return whether the base image and the known copies decide what a broker in the image does."""
+        return not (self.has_changing_step or self.problems or any(copy.unknown for copy in self.copies))
 
 
 def build_image(service: Table, sources: Sources, variables: Mapping[str, str]) -> BuiltImage:
@@ -156,7 +163,7 @@ class _Builder:
 
     def _apply(self, instruction: Instruction) -> None:
         """Apply one Dockerfile instruction to the image of the current stage."""
-        from momlint.formats.compose.build_steps import command_of
+        from momlint.formats.compose.build_steps import command_of, is_housekeeping
 
         image, arguments = self._image, instruction.arguments
         match instruction.keyword:
@@ -193,6 +200,7 @@ class _Builder:
                     trigger._replace(arguments=arguments.with_value(trigger.arguments.value)) for trigger in triggers
                 )
             case "RUN":
+                image.has_changing_step |= not is_housekeeping(instruction)
                 self._add_step(instruction)
             case keyword if allow_lists("compose")["dockerfile"].status(keyword) == "gap":
                 self._report_unlisted(arguments, keyword)

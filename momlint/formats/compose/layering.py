@@ -34,6 +34,7 @@ def add_built_image(project: Project, service: Service, files: ContainerFiles, i
     service.container = container._replace(
         image=image.base,
         is_built=True,
+        is_build_plain=image.is_plain,
         working_dir=container.working_dir or image.working_dir.rstrip("/"),
         entrypoint=container.entrypoint or [word.sourced() for word in image.entrypoint],
         command=container.command or [word.sourced() for word in image.command if not container.entrypoint],

@@ -91,6 +91,7 @@ def _service(
         service=model.services.at[name].sourced(),
         image=image.base,
         is_built=bool(builder.get("build")) or image != BuiltImage(image.base),
+        is_build_plain=image.is_plain,
         entrypoint=[word.sourced() for word in _words(definition, "entrypoint", image.entrypoint)],
         command=[word.sourced() for word in _words(definition, "command", default_command)],
         environment={

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
@@ -104,8 +103,9 @@ def _derived(source: ChartSource, release: HelmChartRelease, products: Products)
     try:
         resource = release_object(source, release.name, values_of(release, Table()), products)
         resource.has_unread_change = bool(release.gaps) or release.has_hidden_values
-    except Invalid:
-        resource = replace(release_object(source, release.name, Table(), products), has_unread_change=True)
+    except Invalid as error:
+        resource = release_object(source, release.name, Table(), products)
+        resource.has_unread_change, resource.values_problem = True, error.problem
     resources = [resource.placed(known(release.namespace))]
     return InstalledObjects(release.file, release.words, release.environment, resources=resources, texts=release.texts)
 
@@ -205,6 +205,10 @@ def _projects_without_links(
     for project in projects:
         project.texts = {chart.file: chart.name.source.text} | project.texts
         project.rule_out_links()
+        if chart.describes_stores() and not any(workload.distribution for workload in project.unread):
+            # No unread broker reports that the chart's topics and users are missing.
+            failures = (installation.problems[-1:] for installation in installations if not installation.manifests)
+            project.problems += (with_effect(problem, Effect.OUTSIDE) for last in failures for problem in last)
     return projects
 
 

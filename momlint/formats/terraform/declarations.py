@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -77,8 +78,10 @@ def load(folder: str, files: ModuleFiles) -> Declarations:
     for name in module.files:
         try:
             if name.endswith(".json"):
-                message = phrase("terraform-json")
-                module.problems.append(Scalar("", files.open(name)).problem(message, "write this file in HCL"))
+                source = files.open(name)
+                if _OVERRIDE.search(name.removesuffix(".json")) or not _has_only_locals(source.text.text):
+                    message = phrase("terraform-json")
+                    module.problems.append(Scalar("", source).problem(message, "write this file in HCL"))
             else:
                 parsed = files.parsed(name, parse)
                 module.others += (HclBlock(key, (), stray.name, stray.at) for key, stray in parsed.arguments.items())
@@ -87,3 +90,12 @@ def load(folder: str, files: ModuleFiles) -> Declarations:
         except Invalid as error:
             module.problems.append(error.problem)
     return module
+
+
+def _has_only_locals(text: str) -> bool:
+    """Return whether a file in JSON syntax declares no object. Its values are unknown where they are used."""
+    try:
+        blocks = json.loads(text)
+    except (ValueError, RecursionError):
+        return False  # The caller reports the file as unread.
+    return isinstance(blocks, dict) and blocks.keys() <= {"locals", "//"}

@@ -22,6 +22,7 @@ from momlint.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, Networ
 from momlint.inputs.addresses.places import place_of
 from momlint.inputs.addresses.resolving import AddressIndex
 from momlint.inputs.clients.outcomes import ELSEWHERE, NOT_STARTED, AddressOutcome, entry_of, outcome_of
+from momlint.inputs.clients.pairing import pairing_doubt
 from momlint.inputs.clients.reading import applications_of, client_projects, containers_of
 from momlint.inputs.clients.surroundings import Neighbourhoods
 from momlint.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate
@@ -184,6 +185,8 @@ def _reaches(client: ClientEnd, index: AddressIndex, repository: Repository) -> 
                 outcome = outcome_of(dial, answer, repository, implies_broker=not session.connections)
                 is_attached = resolution.targets or (resolution.kind == "declared" and answer.ends)
                 broker = answer.ends[0] if is_attached else None
+                if broker and (doubt := pairing_doubt(client, broker, repository.claims.workspace)):
+                    resolution = resolution._replace(doubt=doubt)
                 yield _Reach(number, key, resolution, outcome, broker)
 
 

@@ -15,6 +15,7 @@ from momlint.base.phrasing import reason_of
 from momlint.base.read_cache import Parsed, caching, once_per_run
 from momlint.base.variable_scopes import variables_for
 from momlint.base.versions import CURRENT, Version
+from momlint.checks.certainty import doubted, stops_broker
 from momlint.findings import Problem
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles
@@ -22,17 +23,18 @@ from momlint.formats.model import Project, Service, StartFault
 from momlint.formats.registry import FORMATS
 from momlint.formats.scripts.containers import evaluate_containers
 from momlint.inputs.model import Workspace
-from momlint.inputs.packagings import known_products
+from momlint.inputs.packagings import products_with
 from momlint.inputs.reading.scoped_reading import read_scoped, variables_of, with_scoped_help
 from momlint.network.broker import Broker
 from momlint.network.hop_facts import Prerequisite
 from momlint.network.locations import At
 from momlint.network.model import Listener
-from momlint.products.container_files import doubt_about_container
+from momlint.products.container_files import doubt_about_container, doubt_about_image
 from momlint.products.context import ReaderContext
 from momlint.products.identification import named_kinds
 from momlint.products.reading import read_config, read_container
 from momlint.products.registry import is_cluster_server
+from momlint.products.workloads import as_started, as_written
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
 from momlint.source.gaps import Gap
 
@@ -95,17 +97,19 @@ def read_projects(format_: str, files: Sequence[str], workspace: Workspace) -> l
     """Read packaging files together. They may refer to files below any of their roots."""
     entry = FORMATS[format_]
     options = {"render": workspace.render, "values": workspace.values} if entry.renders else {}
-    access = access_to(files, workspace)
+    access, products = access_to(files, workspace), products_with(workspace.images)
 
     def read(own_files: Sequence[str], variables: Mapping[str, str]) -> list[Project]:
         with caching():  # All services share one search for image builds.
-            found: list[Project] = load(entry.read)(own_files, access, variables, known_products(), **options)
+            found: list[Project] = load(entry.read)(own_files, access, variables, products, **options)
         return found
 
     projects = read_scoped(read, files, workspace.variables)
     for project in projects:
         variables = variables_of(project, workspace.variables)
-        evaluate_containers(project, variables, known_products(), is_compose=format_ == "compose")
+        project.services = [as_written(service, products.distributions) for service in project.services]
+        evaluate_containers(project, variables, products, is_compose=format_ == "compose")
+        project.services = [as_started(service, project.services) for service in project.services]
         project.problems = with_scoped_help(project.problems, project)
     return projects
 
@@ -133,7 +137,10 @@ def read_service(
         broker = _as_server(broker, project, service, context)
     if broker is None or _only_mounts(service, broker, project):
         return None
-    problems = (*broker.problems, *_added_problems(service, broker))
+    # A packaging that states the product may give only a stand-in for an image.
+    image_doubt = "" if container.product and not service.is_product_implied else doubt_about_image(container)
+    own = (doubted(problem, image_doubt) if stops_broker(problem) else problem for problem in broker.problems)
+    problems = (*own, *_added_problems(service, broker))
     broker = replace(
         broker,
         project=project.file,

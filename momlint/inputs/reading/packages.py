@@ -144,6 +144,13 @@ def _packages(
     batch = set(files)
     for project in projects:
         read_files = tuple(sorted(related[project.file] & batch))
-        package = Package(kind, project.file, project.variant, read_files, project_name=project.compose_name)
+        package = Package(
+            kind,
+            project.file,
+            project.variant,
+            read_files,
+            project_name=project.compose_name,
+            has_stated_image=any(service.container.is_image_stated for service in project.services),
+        )
         keep_for_check(package, project, workspace)
         yield package, project

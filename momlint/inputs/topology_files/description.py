@@ -7,7 +7,8 @@ entries that name its brokers.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -116,10 +117,11 @@ class Description:
         self._facts = read_facts(self.loader.loaded, parts, peers)
         return self._facts
 
-    def shares(self, parts: Sequence[DeploymentPart]) -> list[Share]:
+    def shares(self, parts: Sequence[DeploymentPart], workloads: Collection[str] = ()) -> list[Share]:
         """Build the topology of each part with the settings that apply to it.
 
-        Parts that one requirement spans are merged.
+        Parts that one requirement spans are merged. A requirement may name one of the `workloads` whose address is
+        unknown.
         """
         if self._facts_only or not parts:
             settings = ManifestSettings(external=frozenset(self._facts.others))
@@ -130,8 +132,11 @@ class Description:
         fleets = [expanded(checked, number, scopes) for number, checked in enumerate(self._documents)]
         self._conflicts = [draft for _, drafts in fleets for draft in drafts]
         clients = {hop.client for part in parts for hop in part.joined.client_hops}
+        # A client with a qualified name, such as `prod/api`, must be named in full.
+        clients |= {*workloads} - {word for client in clients for word in re.split("[/.:]", client)}
         # A plain name that a broker has too means the broker.
-        clients.difference_update(names, *(part.joined.names.aliases for part in parts))
+        declared = (name for checked, _ in fleets if checked.model for name in checked.model.brokers or ())
+        clients.difference_update(names, declared, *(part.joined.names.aliases for part in parts))
         documents = [with_client_items(self._without_facts(checked, parts[0]), clients) for checked, _ in fleets]
         if len(parts) == 1:
             return [self._share(parts[0], documents)]

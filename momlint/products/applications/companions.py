@@ -40,6 +40,8 @@ class ConnectionTarget(NamedTuple):
     uses_tls: bool | None
     #: False if the address is that of another service of the broker, such as its management API.
     is_for_messages: bool = True
+    #: The setting that gives the port, if the address has none.
+    port_at: Sourced | None = None
 
 
 class ClientConnection(NamedTuple):
@@ -79,7 +81,11 @@ class Companions:
         beside = self._beside(endpoint)
         has_tls_hint = any(hint.key.protocol in (None, endpoint.protocol) for hint in self._tls_hints)
         targets = tuple(
-            ConnectionTarget(_with_port(server, beside["port"]), _uses_tls(server, beside, has_hint=has_tls_hint))
+            ConnectionTarget(
+                _with_port(server, beside["port"]),
+                _uses_tls(server, beside, has_hint=has_tls_hint),
+                port_at=beside["port"][0].value if beside["port"] and server.address.port is None else None,
+            )
             for server in endpoint.servers
         )
         login, user = _login(endpoint, beside)

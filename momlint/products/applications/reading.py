@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from momlint.base.hosts import server_name
+from momlint.formats.containers import WorkloadKind
 from momlint.formats.model import Project, Scaler, Service
 from momlint.network.addresses import Address
 from momlint.network.applications import Application, ApplicationUse, ClientSession
@@ -92,7 +93,7 @@ def _candidates(project: Project, tools: Collection[str]) -> Iterator[Service]:
         container = service.container
         is_other_image = container.image_name in other_images and not container.is_built
         is_setup = service.name in callers and not _has_init_containers(service)
-        if not (service.unmanaged or is_setup or is_other_image):
+        if not (service.unmanaged or is_setup or is_other_image or container.kind is WorkloadKind.NOTHING):
             namespace = service.pod.namespace.name if service.pod else ""
             if (workload := (namespace, service.replica_of or service.name)) not in seen:
                 seen.add(workload)
@@ -140,6 +141,7 @@ def _session(owner: BrokerBuilder, usage: BrokerUsage, namespace: str) -> Client
             follows_tls=dialling.protocol == "nats",
             logins=(dialling.login,),
             login_at=None if dialling.user_at is None else owner.at(dialling.user_at),
+            port_at=None if target.port_at is None else owner.at(target.port_at),
             omits_tls=dialling.omits_tls,
             mechanism=None if dialling.mechanism is None else dialling.mechanism.value,
             mechanism_at=None if dialling.mechanism is None else owner.at(dialling.mechanism),

@@ -16,7 +16,7 @@ from momlint.products.linker import Linker
 from momlint.products.qpid.addressing import report_diversions, report_unchecked_auto_links
 from momlint.products.qpid.model import ROUTER_ROLES, RouterConnector, RouterListener, router_of
 from momlint.products.qpid.network_checks import check_network
-from momlint.products.settings import report_wrong_listener
+from momlint.products.refused_links import report_wrong_listener
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:

@@ -49,9 +49,13 @@ def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
         assumption._replace(condition=mask_text(assumption.condition)) for assumption in verdict.assumptions
     )
     census = tuple(
-        entry._replace(name=mask_text(entry.name), reason=mask_text(entry.reason)) for entry in verdict.census
+        entry._replace(name=mask_text(entry.name), reason=mask_text(entry.reason), advice=mask_text(entry.advice))
+        for entry in verdict.census
     )
-    return verdict._replace(requirements=requirements, assumptions=assumptions, census=census)
+    deployments = tuple(
+        entry._replace(name=mask_text(entry.name), result=mask_text(entry.result)) for entry in verdict.deployments
+    )
+    return verdict._replace(requirements=requirements, assumptions=assumptions, census=census, deployments=deployments)
 
 
 def mask_finding(

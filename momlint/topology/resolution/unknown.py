@@ -130,8 +130,6 @@ class UnknownNames:
             hint = phrase("did-you-mean", near=namesakes[0])
         elif with_hint:
             hint = broker_hint(name, [*self._brokers.index, *clients.index.by_name])
-        if not hint and name in clients.workloads:
-            help_ = f"if the workload `{name}` is a client, give it the broker's address in its settings"
         return phrase("unknown-end", name=name, hint=hint), help_
 
     def _report_clients(self) -> None:

@@ -65,7 +65,7 @@ def test_the_verdict_follows_the_link(
     main(["check", str(tmp_path / "topology.yaml")])
     text = verdict_in(capsys.readouterr().out)
     assert text.startswith(verdict)
-    assert ("if publishers use QoS 1" in text) == bool(durable)
+    assert ("publishers use QoS 1" in text) == bool(durable)
 
 
 def test_an_ignored_doubt_is_no_proof() -> None:
@@ -99,7 +99,7 @@ def test_the_verdict_names_a_query_above_the_limit(
 ) -> None:
     monkeypatch.setattr(cross_check, limit, 0)
     (tmp_path / "topology.yaml").write_text(topology([(0, 1, True)], 1))
-    assert main(["check", str(tmp_path / "topology.yaml")]) == 0
+    assert main(["check", "--verbose", str(tmp_path / "topology.yaml")]) == 0
     assert re.search(r"z3 confirmed part of the result\.\n  Not cross-checked: where [^;]+$", capsys.readouterr().out)
     assert main(["check", "--engine", "smt", str(tmp_path / "topology.yaml")]) == 0
     assert "z3 confirmed the result" in capsys.readouterr().out

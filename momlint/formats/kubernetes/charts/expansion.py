@@ -46,6 +46,9 @@ def with_derived_charts(cluster: KubernetesCluster) -> KubernetesCluster:
                 objects += builder.objects(output)
             except Invalid as error:
                 cause = NOT_AVAILABLE._replace(reason=str(error))
+                if problem := resource.values_problem:
+                    why = phrase("chart-values-invalid", file=problem.file, line=problem.span.start.line)
+                    cause = cause._replace(reason=why, advice=f"correct `{problem.file}`: {problem.message}")
                 project.unread.append(
                     cause.of(resource.name.value, source.chart, products.distributions.of_chart(chart.name))
                 )

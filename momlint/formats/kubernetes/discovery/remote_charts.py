@@ -20,14 +20,14 @@ from momlint.formats.kubernetes.discovery.unread_workloads import Cause, holds_a
 from momlint.formats.kubernetes.model.mappings import section
 from momlint.formats.kubernetes.model.objects import tables
 from momlint.formats.leftovers import leftovers
-from momlint.formats.model import Project, UnreadWorkload
+from momlint.formats.model import EXCLUDE, Project, UnreadWorkload
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, walk
 
 NOT_AVAILABLE: Final = Cause(
     "its chart is not in the repository",
-    "check the output of `helm template` instead, or accept this with `# momlint: ignore MOM816`",
+    "check the output of `helm template` instead, and exclude this file",
 )
-_NO_READER: Final = Cause("momlint has no reader for its operator", "accept this with `# momlint: ignore MOM816`")
+_NO_READER: Final = Cause("momlint has no reader for its operator", EXCLUDE)
 _SIGNS: Final = (b"HelmRelease", b"HelmChart", b"helmCharts", b"argoproj.io/")
 
 

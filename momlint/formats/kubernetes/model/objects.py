@@ -12,6 +12,7 @@ from typing import NamedTuple
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
+from momlint.findings import Problem
 from momlint.formats.kubernetes.model.credentials import mark_secret
 from momlint.formats.packaging import Operator
 from momlint.source.generated import MAX_CHARACTERS
@@ -59,6 +60,8 @@ class KubernetesObject:
     #: Whether it is a Secret that an ExternalSecret writes, and whether that Secret may have keys besides `data`.
     is_templated: bool = False
     has_other_keys: bool = False
+    #: Why the values of a release could not be parsed.
+    values_problem: Problem | None = None
 
     def __post_init__(self) -> None:
         if self.kind == "Secret":

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Collection
 from typing import Final
 
+from momlint.base.environments import environments_in
 from momlint.formats.filesystem import ContainerFiles
 from momlint.products.applications.files.finding import SettingsPath, settings_paths
 from momlint.products.applications.files.flattening import (
@@ -35,6 +36,7 @@ from momlint.source.files import File
 from momlint.source.origin import Sourced
 
 _SECRET: Final = re.compile(rf"{SECRET_TAG}(?:\.yaml)? (\S+)")
+_SELECTOR: Final = re.compile(r"(?:^|_)(?:ENV|ENVIRONMENT|STAGE)$")
 _SECRET_FILES: Final = ("secrets.yaml", "secret.yaml")
 
 
@@ -61,7 +63,7 @@ def file_settings(launch: Launch, surroundings: Surroundings, taken: Collection[
             consulted += [secrets.name] if secrets else []
             by_name = _values(_SECRET_FILES[0], secrets) if secrets else {}
             values = {key: _revealed(value, by_name or {}) for key, value in values.items()}
-        doubt = _doubt(entry, launch)
+        values, doubt = _of_own_environment(values, launch), _doubt(entry, launch)
         is_only_source = launch.service.container.image_name in key_table().words["file_only_images"]
         for setting in settings_in(values, entry.document):
             is_final = is_only_source and "$" not in setting.text
@@ -69,6 +71,16 @@ def file_settings(launch: Launch, surroundings: Surroundings, taken: Collection[
                 is_built_in=entry.is_built_in, doubt=doubt, is_final=is_final
             )
     return ContainerSettings([setting for settings in merged.values() for setting in settings.values()], consulted)
+
+
+def _of_own_environment(values: Document, launch: Launch) -> Document:
+    """Drop the sections of other environments, if a variable such as ``RAILS_ENV`` selects one."""
+    variables = launch.service.container.environment
+    selected = environments_in(value.value.lower() for name, value in variables.items() if _SELECTOR.search(name))
+    sections = {key: environments_in([key.partition(".")[0].lower()]) for key in values}
+    if len(selected) != 1 or selected not in sections.values():
+        return values
+    return {key: value for key, value in values.items() if sections[key] <= selected}
 
 
 def _doubt(entry: SettingsPath, launch: Launch) -> str:

@@ -295,7 +295,15 @@ _IMAGES: Final = (APACHE, CONFLUENT, CONFLUENT_LOCAL, BITNAMI, WURSTMEISTER, *_T
 def image_of(container: Container) -> KafkaImage | None:
     """Return the server image that a container runs, on any registry."""
     repository = container.repository
-    return next((image for image in _IMAGES if re.search(rf"(?:^|/)(?:{image.repositories})$", repository)), None)
+    named = next((image for image in _IMAGES if re.search(rf"(?:^|/)(?:{image.repositories})$", repository)), None)
+    if named or "kafka" not in container.image_name:
+        return named
+    # A custom build keeps the paths of its base image.
+    paths = {*container.paths, *(mount.value for mount in container.opaque)}
+    for image in _IMAGES:
+        if not paths.isdisjoint(image.base_files):
+            return OTHER._replace(prefix=image.prefix, base_files=image.base_files)
+    return None
 
 
 def version_of(container: Container, image: KafkaImage | None) -> Version:

@@ -29,6 +29,7 @@ from momlint.products.kafka.nodes.server_reader import add_file, complete
 from momlint.products.kafka.nodes.starting import check_start
 from momlint.products.kafka.nodes.strays import stray_problems
 from momlint.products.text import optional_file
+from momlint.products.workloads import is_companion_image
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
@@ -123,16 +124,37 @@ def _runs_start_script(container: Container, image: KafkaImage | None, commands:
     if image is None:
         # Images of Connect and other clients have start scripts with the same names, and some have listeners.
         has_role = any(re.fullmatch(r"KAFKA_(?:CFG_)?PROCESS_ROLES", name) for name in container.environment)
-        return has_role and not words
+        return not words and (has_role or _is_custom_server(container))
     if any(re.match(image.start_command, " ".join(word.value for word in command)) for command in commands):
         return True
     if words and not any(map(_START_SCRIPT.search, words)):
-        return has_variables and _has_unread_script(commands[-1:])
+        return has_variables and _has_unread_script(commands[-1:]) and not _has_dummy_listeners(container)
     has_file = any(path in container.paths for path in (*image.base_files, image.final_file))
     is_complete = image.starts_by_default and not _TOOL_NAME.search(container.service.value)
     return (
         has_variables or has_file or is_complete or (image is not images.OTHER and not container.is_environment_known)
     )
+
+
+def _advertised_listeners(container: Container) -> str:
+    variables = container.environment
+    advertised = variables.get("KAFKA_ADVERTISED_LISTENERS") or variables.get("KAFKA_CFG_ADVERTISED_LISTENERS")
+    return advertised.value if advertised else ""
+
+
+def _is_custom_server(container: Container) -> bool:
+    """Return whether an unknown image has a server's configuration. An application may share a server's variables."""
+    if is_companion_image(container):
+        return False
+    advertised, is_named = _advertised_listeners(container), "kafka" in container.image_name
+    if advertised and any(name.endswith("ZOOKEEPER_CONNECT") for name in container.environment):
+        return is_named or f"://{container.service.value}:" in advertised
+    return False
+
+
+def _has_dummy_listeners(container: Container) -> bool:
+    """Return whether a word such as ``ignored`` stands in for the listeners of a container that runs tools."""
+    return _advertised_listeners(container).isalpha()
 
 
 def _has_unread_script(commands: Sequence[Sequence[Sourced]]) -> bool:

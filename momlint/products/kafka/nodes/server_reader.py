@@ -13,10 +13,12 @@ from momlint.network.hop_facts import OWN_HOST_NAME, Feature
 from momlint.network.locations import TOP, At
 from momlint.network.model import Node
 from momlint.products.builder import BrokerBuilder
+from momlint.products.container_files import doubt_about_image
 from momlint.products.context import ReaderContext
 from momlint.products.data_folders import FolderLayout, data_folder
 from momlint.products.kafka.model.acls import Authoriser
 from momlint.products.kafka.model.servers import (
+    LISTENERS,
     PROTOCOL_MAP,
     ZOOKEEPER,
     KafkaServer,
@@ -86,8 +88,10 @@ def complete(
     broker.settings = server
     broker.nodes = [Node("", at, frozenset(_advertised_hosts(server)))]
     _add_listeners(broker, server, container)
-    # Images and scripts derive listeners that the settings do not show.
-    broker.ports_known &= container is not None and server.defaults is not None
+    # Images and scripts derive listeners that the settings do not show. A custom image that is given its
+    # listeners probably uses them, and a fault then names that doubt.
+    is_stated = container is not None and LISTENERS in server.values and bool(doubt_about_image(container))
+    broker.ports_known &= container is not None and (server.defaults is not None or is_stated)
     server.authoriser = _authoriser(server)
     broker.seeds = frozenset(f"{address.host}:{address.port}/{address.path}" for address in server.coordinators())
     server.uses_zookeeper = ZOOKEEPER in server.values and server.get(ZOOKEEPER).text != "" and not server.roles

@@ -49,7 +49,11 @@ class _VhostParts:
             destination = self._exchange(name) if binding.to_exchange else self._queue(name)
             bound = self._vhost.exchanges.get(binding.source.text)
             ignores_key = bound is not None and bound.kind in _WITHOUT_KEYS
-            yield InnerLink(self._exchange(binding.source.text), destination, "" if ignores_key else binding.key.text)
+            label, location = (
+                "" if ignores_key else binding.key.text,
+                (self._broker.file_of(binding.key.at), binding.key.at.span),
+            )
+            yield InnerLink(self._exchange(binding.source.text), destination, label, location=location)
 
     def _exchange(self, name: str) -> InnerPart:
         exchange = self._vhost.exchanges.get(name)

@@ -10,7 +10,6 @@ from typing import Final
 from momlint.base.compound_names import misspells
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest
-from momlint.checks.certainty import graded
 from momlint.findings import ProvedStatement, Related, Severity
 from momlint.network.locations import At, Token
 from momlint.products.builder import BrokerBuilder
@@ -140,6 +139,7 @@ def _warn(broker: BrokerBuilder, name: Token, message: str, what: What, declared
     related: tuple[Related, ...] = ()
     if (nearest := closest(name.text, declared)) is not None:
         related = (broker.related(declared[nearest], f"the {what} `{nearest}` is declared here"),)
+    declarer = "input that was not read" if rabbit(broker).definitions.partial else "an application"
     broker.report(
         "MOM808",
         name.at,
@@ -148,9 +148,8 @@ def _warn(broker: BrokerBuilder, name: Token, message: str, what: What, declared
         label="not declared",
         related=related,
         about={"broker": name.text},
+        doubt=f"{declarer} declares it",
     )
-    declarer = "input that was not read" if rabbit(broker).definitions.partial else "an application"
-    broker.problems[-1] = graded(broker.problems[-1], f"{declarer} declares it")
 
 
 def report_undeclared(

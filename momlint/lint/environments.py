@@ -1,0 +1,139 @@
+"""Relates the findings and the verdict of a run to each of its deployments."""
+
+from __future__ import annotations
+
+import glob
+import os
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from momlint.base.phrasing import counted, listed
+from momlint.base.records import NamedTuple
+from momlint.findings import Finding, Report, Severity
+from momlint.lint.repeats import with_repeats_merged
+from momlint.lint.results import FileResult
+from momlint.lint.verdict import as_reported
+from momlint.report.deployments import result_of
+from momlint.verdict import DeploymentState, Status, Verdict
+
+#: An incomplete run offers at most this many patterns to exclude.
+_MAX_EXCLUSIONS: Final = 12
+
+
+class NamedResult(NamedTuple):
+    """The result of a deployment or a topology file, with its own verdict and its reported findings."""
+
+    name: str
+    result: FileResult
+    verdict: Verdict
+    findings: list[Finding]
+
+
+def named_results(
+    results: Sequence[FileResult], verdicts: Sequence[Verdict], reported: Sequence[Finding]
+) -> list[NamedResult]:
+    """Return the results that stand for a deployment, even an unread one. Each gets its shortest distinct name."""
+    shown = {_identity(finding): finding for finding in reported}
+    uses = Counter(label for result in results for label in result.labels)
+    named = []
+    for result, verdict in zip(results, verdicts, strict=True):
+        labels = result.labels or ([result.file] if result.file else [])
+        if labels and (result.summary.deployments or result.proof.gaps):
+            name = next((label for label in labels if uses[label] == 1), labels[-1])
+            own = [shown[key] for key in dict.fromkeys(map(_identity, result.findings)) if key in shown]
+            own.sort(key=lambda finding: finding.sort_key)
+            named.append(NamedResult(name, result, as_reported(verdict, own), own))
+    return named
+
+
+def _identity(finding: Finding) -> Hashable:
+    """Identify a finding, whichever severity the settings give it."""
+    return finding.code, finding.file, finding.span, finding.message
+
+
+def deployment_states(named: Sequence[NamedResult]) -> tuple[DeploymentState, ...]:
+    """Return the state of each deployment: the failed ones first, and then those with the most services."""
+    states = []
+    for name, result, verdict, findings in named:
+        own = Report(with_repeats_merged(findings, ()), result.summary, result.proof, verdict=verdict)
+        states.append(DeploymentState(name, verdict.status, result.proof.services, result_of(own)))
+    states.sort(
+        key=lambda state: (
+            state.status is not Status.FAILED,
+            -state.services,
+            state.status is Status.NOTHING_TO_PROVE,
+            state,
+        )
+    )
+    return tuple(dict.fromkeys(states))  # Each template of an unread chart has a result.
+
+
+def with_environments_merged(findings: Sequence[Finding], named: Sequence[NamedResult]) -> list[Finding]:
+    """Return one finding for a fault in a file that several deployments share. Its help names them."""
+    if len(named) < 2:
+        return [*findings]
+    owners: dict[Hashable, set[str]] = defaultdict(set)
+    for entry in named:
+        for finding in entry.findings:
+            owners[_identity(finding)].add(entry.name)
+    kept: list[Finding] = []
+    affected: list[set[str]] = []
+    first_at: dict[Hashable, int] = {}
+    for finding in findings:
+        names = {name for copy in (finding, *finding.repeats) for name in owners[_identity(copy)]}
+        key = finding.code, finding.file, finding.span, finding.kind or finding.reason, finding.severity
+        position = first_at.setdefault(key, len(kept))
+        # Two findings of one deployment are two faults.
+        if (
+            position < len(kept)
+            and finding.severity is not Severity.NOTE
+            and names
+            and names.isdisjoint(affected[position])
+        ):
+            first = kept[position]
+            related = tuple(dict.fromkeys((*first.related, *finding.related)))
+            kept[position] = replace(first, related=related, repeats=(*first.repeats, finding, *finding.repeats))
+            affected[position] |= names
+        else:
+            kept.append(finding)
+            affected.append(names)
+    return [*map(_naming, kept, affected)]
+
+
+def _naming(finding: Finding, deployments: set[str]) -> Finding:
+    if len(deployments) < 2 or finding.severity is Severity.NOTE:
+        return finding
+    clause = f"it affects {counted(len(deployments), 'deployment')} ({listed(sorted(deployments))})"
+    return replace(finding, help="; ".join(filter(None, (clause, finding.help))))
+
+
+def exclusions(named: Sequence[NamedResult]) -> tuple[str, ...]:
+    """Return patterns that exclude the incomplete deployments and no file of the others, if a few can do that."""
+    incomplete = [entry.result for entry in named if not entry.result.summary.complete]
+    complete = [entry.result for entry in named if entry.result.summary.complete]
+    if not incomplete or not any(result.summary.brokers for result in complete):
+        return ()
+    needed = {path for result in complete for file in result.inputs or result.sources for path in _paths_to(file)}
+    patterns = set()
+    for result in incomplete:
+        for file in (
+            *(result.main_files or [result.file or ""]),
+            *filter(None, (gap.file for gap in result.proof.gaps)),
+        ):
+            paths = [*_paths_to(file)]
+            path = next((path for path in paths if path not in needed), None)
+            if path is None or path.startswith(os.pardir):
+                return ()
+            # A pattern without a slash would match its name at any depth.
+            if "/" not in path and path == paths[-1] and any(other.endswith(f"/{path}") for other in needed):
+                return ()
+            patterns.add(glob.escape(path) + ("" if "/" in path or path == paths[-1] else "/*"))
+    return tuple(sorted(patterns)) if len(patterns) <= _MAX_EXCLUSIONS else ()
+
+
+def _paths_to(file: str) -> Iterator[str]:
+    """Yield the folders that contain a file, from the outermost, and then the file."""
+    parts = os.path.relpath(file).split(os.sep)
+    return ("/".join(parts[:depth]) for depth in range(1, len(parts) + 1))

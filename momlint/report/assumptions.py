@@ -1,0 +1,229 @@
+"""Words what a verdict assumes, in full and in one sentence."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from momlint.base.phrasing import counted, joined, listed
+from momlint.findings import Proof, Report
+from momlint.verdict import (
+    ACCEPTED_EXEMPTIONS,
+    BASE_RUNS,
+    Assumption,
+    ReachingClient,
+    RequirementState,
+    State,
+    Unshown,
+)
+
+#: The verdict describes this many accepted exemptions.
+_MAX_ACCEPTED: Final = 3
+#: The singular and plural verb phrase for each condition of a link, in the order in which a message needs them.
+_CONDITIONS: Final = {
+    "start": ("starts", "start"),
+    "connect": ("connects", "connect"),
+    "login": ("logs in", "log in"),
+    "permission": ("has permission", "have permission"),
+    "filter": ("matches its messages", "match their messages"),
+    "accept": ("has its messages accepted", "have their messages accepted"),
+}
+#: The singular and plural verb phrase for each condition of a client, in the order in which it needs them.
+_CLIENT_CONDITIONS: Final = {
+    "client-connect": ("connects", "connect"),
+    "client-network": ("has a network path to its broker", "have a network path to their brokers"),
+    "client-port": ("uses a port that accepts it", "use ports that accept them"),
+    "client-tls": ("has matching TLS settings", "have matching TLS settings"),
+    "client-advertised": ("reaches the advertised addresses", "reach the advertised addresses"),
+    "client-login": ("logs in", "log in"),
+    "client-permission": ("has permission", "have permission"),
+    "client-group": ("needs no group that it may not join", "need no group that they may not join"),
+    "client-binding": ("binds a queue to the topic", "bind queues to the topic"),
+    "client-writes": ("writes the required topics", "write the required topics"),
+    "client-reads": ("reads the required topics", "read the required topics"),
+    "client-acks": ("waits for all in-sync replicas (`acks=all`)", "wait for all in-sync replicas (`acks=all`)"),
+    "client-persistence": ("sends persistent messages", "send persistent messages"),
+    "client-confirms": ("waits for confirms", "wait for confirms"),
+    "client-acknowledgement": ("acknowledges what it has handled", "acknowledge what they have handled"),
+    "client-qos": ("uses QoS 1 or 2", "use QoS 1 or 2"),
+    "client-session": ("keeps its session", "keep their sessions"),
+    "client-members": (
+        "has learnt the other members before a failure",
+        "have learnt the other members before a failure",
+    ),
+    "client-failover": ("keeps its access after a failover", "keep their access after a failover"),
+}
+_RECOVERY_MODES: Final = {
+    "after-failure-heal": "brokers reroute after a failure",
+    "after-failure-keep": "brokers keep their routes after a failure",
+}
+_OUTSIDE_SETTINGS: Final = "outside-settings"
+#: What the readers of AWS deployments may assume.
+_OF_READERS: Final = ("default-stage", "joined-deployments", "registry-modules")
+_OTHER_CONDITIONS: Final = {
+    "acks-all": "Kafka producers wait for all in-sync replicas (`acks=all`)",
+    "backup-in-sync": "each replicating backup has caught up with its primary",
+    "backup-vote": "enough other primaries work to let a backup win its vote",
+    BASE_RUNS: "the base revision is what runs, and nobody has moved its state by hand",
+    "brokers-start": "the brokers start; momlint does not validate all their settings",
+    "external-database": "the brokers' database stays available and keeps its data",
+    "kafka-controllers": "the Kafka controllers outside these files keep their quorum",
+    "existing-consumers": "JetStream consumers exist before a failure, which can stop the meta group that creates them",
+    "missing-latencies": "links without `latency_ms` take no time",
+    "lock-manager": "the lock manager of each primary and backup stays available",
+    "mirrors-synchronised": "the mirrors of RabbitMQ queues are synchronised",
+    "nodes-joined": "all RabbitMQ nodes have joined before a queue is declared (see `target_cluster_size_hint`)",
+    "orderly-restart": "a broker that saves only at intervals is stopped in an orderly way",
+    "persistent-messages": "publishers send persistent messages and wait for their confirmation",
+    "racks-before-topics": "Kafka topics were created after all brokers had their racks, and were not reassigned",
+    "groups-are-racks": "the Kafka brokers of each group share a rack, which no other broker has",
+    "same-client-id": "a restarted bridge keeps its host name, and with it its client id",
+    "shared-store": "a primary and its backup mount the same lasting store",
+    "standby-backlog": "a standby broker accepts the queued messages that a bridge sends to it after a failover",
+    "takeover-backlog": "subscribers already read at their `takeover` target when queued messages arrive there",
+    "balanced-spread": "no scale-down has unbalanced the spread of the members",
+    "machine-for-each-member": "there is a machine for each member (see `failures.domains`)",
+    "separate-machines": "members fail one by one, although some may share a machine (require `machines: 1`)",
+    "ready-members": "a member that is ready after an eviction has caught up",
+    "stop-hook": "the operator's stop hook holds an evicted member until its queues have a spare copy",
+    "clients-rescheduled": "Kubernetes restarts lost clients and mirroring workers elsewhere",
+    "external-brokers-stay-up": "external brokers do not fail with these machines or zones",
+    "stated-images": "private images are what `images` says",
+    "started-together": "Compose files in one folder run together",
+    "zookeeper": "ZooKeeper keeps its quorum",
+    "external-addresses": "no external IP address belongs to a checked broker (see `hosts` in a topology file)",
+    "learnt-addresses": "each NATS leaf node connected before a failure, and reaches the addresses that it then learnt",
+    _OUTSIDE_SETTINGS: "function code, organisation policies and role boundaries that were not read block nothing",
+    "default-stage": "each Serverless Framework service has the same links in every stage as in its default one",
+    "joined-deployments": "stacks whose names or exports match are deployed together, in one account and region",
+    "registry-modules": "the modules of terraform-aws-modules, which were not read, create what their inputs say",
+    "topic-names": "no topic that a wildcard requires has the alias of its target cluster as a part of its name",
+}
+#: The short verdict's clause for the conditions whose full wording is long.
+_BRIEFLY: Final = {
+    "acks-all": "producers use `acks=all`",
+    BASE_RUNS: "the base revision is what runs",
+    "bound-objects": "services declare what bindings need",
+    "brokers-start": "brokers start",
+    "existing-consumers": "JetStream consumers already exist",
+    "nodes-joined": "nodes join before queues are declared",
+    "orderly-restart": "brokers stop in an orderly way",
+    "persistent-messages": "publishers use persistent messages",
+    "racks-before-topics": "racks predate topics",
+    "standby-backlog": "standbys deliver the backlog",
+    "takeover-backlog": "standbys deliver the backlog",
+    "machine-for-each-member": "each member has a machine",
+    "separate-machines": "members fail one by one",
+    "stop-hook": "the operator's stop hook works",
+    "external-addresses": "external IP addresses lead to other brokers",
+    "learnt-addresses": "leaf nodes reach the addresses that they learnt",
+    _OUTSIDE_SETTINGS: "unread code and policies block nothing",
+    "default-stage": "all stages have the same links",
+    "joined-deployments": "matching stacks are deployed together",
+    "registry-modules": "unread modules create what their inputs say",
+}
+#: The short verdict's verb phrase for the conditions of clients that it groups.
+_CLIENTS_BRIEFLY: Final[dict[str, str]] = {
+    **dict.fromkeys(Unshown, "connect"),
+    "client-group": "have permission",
+    "client-acks": "use `acks=all`",
+    **dict.fromkeys(("client-writes", "client-reads"), "use the required topics"),
+    "client-confirms": "use confirms",
+    "client-acknowledgement": "acknowledge",
+}
+
+
+def assumed_briefly(report: Report) -> str:
+    """Return one sentence that names each kind of assumption once, or an empty string if there is none."""
+    conditions = dict(report.verdict.assumptions)
+    if "persistent-messages" in conditions:
+        conditions["client-confirms"] = 0
+    if "client-persistence" in conditions:  # A durable route has the same proviso.
+        conditions["persistent-messages"] = conditions.pop("client-persistence")
+    of_links = [plural for condition, (_, plural) in _CONDITIONS.items() if conditions.get(condition)]
+    of_clients = dict.fromkeys(
+        _CLIENTS_BRIEFLY.get(condition, plural)
+        for condition, (_, plural) in _CLIENT_CONDITIONS.items()
+        if condition in conditions
+    )
+    clauses = [f"{noun} {joined([*verbs])}" for noun, verbs in (("links", of_links), ("services", of_clients)) if verbs]
+    wordings = _OTHER_CONDITIONS | _RECOVERY_MODES | _BRIEFLY
+    clauses += (wordings[condition] for condition in conditions if condition in wordings)
+    clauses += (proviso for claim in report.proof.claims for proviso in claim.provisos)
+    return f"Assumed: {'; '.join(dict.fromkeys(clauses))}." if clauses else ""
+
+
+def exempt_lines(proof: Proof) -> Iterator[str]:
+    """Yield the exemptions that the user has accepted."""
+    yield from (f"Exempt: {message}." for message in proof.accepted[:_MAX_ACCEPTED])
+    if others := proof.accepted[_MAX_ACCEPTED:]:
+        yield f"Exempt: routes in {counted(len(others), 'more scenario')}."
+
+
+def assumed_conditions(report: Report) -> Iterator[str]:
+    """Yield one sentence for the conditions of hops, and one for each other condition.
+
+    Conditions that equally many links need share a clause.
+    """
+    links_of = dict(report.verdict.assumptions)
+    verbs_by_links: dict[int, list[str]] = defaultdict(list)
+    for condition, (singular, plural) in _CONDITIONS.items():
+        if links := links_of.get(condition):
+            verbs_by_links[links].append(singular if links == 1 else plural)
+    if clauses := [f"{counted(links, 'link')} {joined(verbs)}" for links, verbs in verbs_by_links.items()]:
+        yield f"Assumed: {'; '.join(clauses)}."
+    for condition in links_of:
+        if condition == "bound-objects":
+            objects = listed(sorted(set(report.proof.assumed_objects)), plain=True)
+            yield f"Assumed: applications declare {objects}, which bindings need."
+        elif condition == ACCEPTED_EXEMPTIONS:
+            yield from exempt_lines(report.proof)
+        elif not (condition in _CONDITIONS or condition in _CLIENT_CONDITIONS or condition in _RECOVERY_MODES):
+            yield f"Assumed: {_OTHER_CONDITIONS[condition]}."
+
+
+def assumed_of_covered_links(report: Report) -> Iterator[str]:
+    """Yield what was assumed of the covered links, for a verdict that lists no other assumption."""
+    if report.verdict.coverage.covered:
+        yield f"Assumed: {_OTHER_CONDITIONS[_OUTSIDE_SETTINGS]}."
+    for name in (*_OF_READERS, BASE_RUNS):
+        if name in report.proof.assumed:
+            yield f"Assumed: {_OTHER_CONDITIONS[name]}."
+
+
+def assumed_of_clients(
+    requirements: Sequence[RequirementState], reaching: Sequence[ReachingClient] = ()
+) -> Iterator[str]:
+    """Yield the assumptions about the `reaching` clients, and about those of the requirements that hold.
+
+    Equal assumptions share a sentence.
+    """
+    conditions_of: dict[str, set[str]] = defaultdict(set)
+    for requirement in requirements:
+        if requirement.state is not State.HOLDS:
+            continue
+        for client in requirement.clients:
+            conditions_of[client.name].update(client.assumed)
+    for name, parts in reaching:
+        if not {*Unshown}.isdisjoint(parts):  # They specify which parts of the connection are assumed.
+            conditions_of[name].discard("client-connect")
+        conditions_of[name].update(parts)
+    alike: dict[frozenset[str], list[str]] = defaultdict(list)
+    for name, conditions in sorted(conditions_of.items()):
+        if conditions:
+            alike[frozenset(conditions)].append(name)
+    for assumed, names in alike.items():
+        is_plural = len(names) > 1
+        verbs = [
+            plural if is_plural else singular
+            for condition, (singular, plural) in _CLIENT_CONDITIONS.items()
+            if condition in assumed
+        ]
+        yield f"Assumed: the {'clients' if is_plural else 'client'} {listed(names)} {joined(verbs)}."
+
+
+def assumed_recovery(assumptions: Sequence[Assumption]) -> Iterator[str]:
+    """Yield how routes were assumed to react to failures that have no recovery table."""
+    if modes := [_RECOVERY_MODES[condition] for condition, _ in assumptions if condition in _RECOVERY_MODES]:
+        yield f"Assumed: {joined(modes, 'or')}."

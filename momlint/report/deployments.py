@@ -1,0 +1,83 @@
+"""Words the line of each deployment in a verdict, so that one unread example hides no other result."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from momlint.base.phrasing import counted, joined
+from momlint.findings import Report
+from momlint.report import claims, obstacles
+from momlint.verdict import DeploymentState, Property, Status
+
+#: The short verdict has a line for this many deployments, and counts the rest.
+DEPLOYMENTS_SHOWN: Final = 5
+#: Longer names do not widen the column.
+_NAME_COLUMNS: Final = 60
+_ADJECTIVES: Final = {
+    Status.FAILED: "failed",
+    Status.PROVED: "proved",
+    Status.NOT_PROVED: "not proved",
+    Status.INCOMPLETE: "incomplete",
+    Status.UNDECIDED: "undecided",
+    Status.NOTHING_TO_PROVE: "with nothing to prove",
+}
+
+
+def result_of(report: Report) -> str:
+    """Return a sentence for the report of one deployment. It never has the first words of a verdict."""
+    match report.verdict.status:
+        case Status.PROVED:
+            clause = _proved(report)
+        case Status.FAILED:
+            clause = f"fails with {obstacles.failed(report)[0]}"
+        case Status.NOT_PROVED:
+            clause = f"no proof: {obstacles.not_proved(report)[0]}"
+        case Status.UNDECIDED:
+            clause = obstacles.undecided(report)[0]
+        case Status.INCOMPLETE:
+            clause = "partly read" if report.summary.brokers else "not read"
+            if step := next((gap.help for gap in report.proof.gaps if gap.help), ""):
+                clause += f". {_capitalised(step)}"
+        case Status.NOTHING_TO_PROVE if report.proof.servers and not (report.summary.links or report.proof.services):
+            clause = f"checked the settings of {joined(sorted(report.proof.servers))}; no service is known"
+        case _:
+            clause = obstacles.nothing_to_prove(report)[0]
+    return f"{_capitalised(clause)}."
+
+
+def _proved(report: Report) -> str:
+    proof = report.proof
+    main_claim = claims.all_claims(report, with_provisos=False)[0]
+    if not (proof.reaching and claims.holds(report.verdict, Property.CLIENT_ACCESS)):
+        return main_claim
+    services = counted(len(proof.reaching), "service reaches", "services reach")
+    clause = f"{services} {joined(sorted(proof.servers), 'or') or 'a broker'}"
+    return f"{clause}, and {main_claim}" if proof.required_routes else clause
+
+
+def _capitalised(text: str) -> str:
+    return text if text.startswith("momlint") else text[:1].upper() + text[1:]
+
+
+def proved_share(deployments: Sequence[DeploymentState]) -> str:
+    """Return a clause such as "2 of 3 deployments are proved", or an empty string if none is."""
+    proved = sum(entry.status is Status.PROVED for entry in deployments)
+    return f"{proved:,} of {len(deployments):,} deployments {'is' if proved == 1 else 'are'} proved" if proved else ""
+
+
+def deployment_lines(deployments: Sequence[DeploymentState], most: int) -> Iterator[str]:
+    """Yield a line for each of the first deployments, and one that counts the others by their status."""
+    shown, others = deployments[:most], deployments[most:]
+    # A CI runner reads a line that starts with `::` or `##` as a command.
+    names = [f"./{entry.name}" if entry.name.lstrip().startswith((":", "#")) else entry.name for entry in shown]
+    width = max((len(name) for name in names if len(name) <= _NAME_COLUMNS), default=0)
+    previous = ""
+    for name, entry in zip(names, shown, strict=True):
+        has_same_step = entry.status is Status.INCOMPLETE and entry.result == previous
+        yield f"{name:<{width}}   {'The same.' if has_same_step else entry.result}"
+        previous = entry.result
+    if counts := Counter(entry.status for entry in others):
+        states = [f"{counts[status]:,} {adjective}" for status, adjective in _ADJECTIVES.items() if counts[status]]
+        yield f"{counted(len(others), 'more deployment')}: {joined(states)}. `--verbose` lists all."
