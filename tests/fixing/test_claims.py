@@ -96,7 +96,7 @@ def test_rules_with_a_documented_fix_are_fixed(rule: Rule, tmp_path: Path, monke
     for files in topologies:
         found = fix_files(files)
         if number(found, rule.code, gone=True):
-            after = fix_files({name: data for result in found for name, data in {**files, **result.contents}.items()})
+            after = fix_files(files | {name: data for result in found for name, data in result.contents.items()})
             assert number(after, rule.code, gone=True) == 0
             assert number(after, rule.code, gone=False) == number(found, rule.code, gone=False)
             return

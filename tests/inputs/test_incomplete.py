@@ -90,7 +90,7 @@ def test_a_set_up_script_is_unread_and_unrelated_files_are_silent():
 
 def test_no_links_is_not_a_proof():
     write({"mosquitto.conf": mosquitto()})
-    assert verdict(check()) == "Nothing to prove: found no links between brokers."
+    assert verdict(check()).startswith("Nothing to prove: the broker's settings were checked, but no service")
 
 
 @pytest.mark.parametrize("content", ["", '{"users": [{"name": "a"}'])

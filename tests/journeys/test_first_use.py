@@ -81,7 +81,7 @@ def test_only_a_refused_setting_of_the_broker_breaks_its_start(edit, route, is_b
         ("shop", "Kafka (3 brokers), 2 topics and 5 services.", "3 failure scenarios (the loss of any broker)"),
         (
             "platform",
-            "Kafka (6 brokers), RabbitMQ (6 brokers), 2 topics, 2 queues and 6 services in 2 deployments.",
+            "Kafka, RabbitMQ and 6 services in 2 deployments.",
             "3 failure scenarios (the loss of any group)",
         ),
     ],
@@ -100,7 +100,7 @@ def test_the_verdict_names_no_failure_that_only_some_routes_survive():
         shutil.copytree(JOURNEYS / "shop", name)
     topology = Path("west/topology.yaml")
     topology.write_text(topology.read_text().partition("failures:")[0])
-    assert "Scope: normal operation and 3 failure scenarios.\n" in run("check", ".", "--engine", "graph")[1]
+    assert "Scope: normal operation and 3 failure scenarios. " in run("check", ".", "--engine", "graph")[1]
 
 
 def test_redpanda_is_not_called_kafka():

@@ -325,7 +325,7 @@ def test_an_ignore_entry_accepts_only_the_change_that_adds_it(run: Run) -> None:
 def test_every_format_has_the_old_line_without_its_secret(run: Run, tmp_path: Path) -> None:
     commit({"eu/topics.tf": topic("12 # see https://ops:Tr0ub4dor@wiki.example")})
     write({"eu/topics.tf": topic(4)})
-    run("check", "--base", "HEAD", *(f"--also={name}={tmp_path / name}" for name in FORMATS))
+    run("check", "--verbose", "--base", "HEAD", *(f"--also={name}={tmp_path / name}" for name in FORMATS))
     reports = {name: (tmp_path / name).read_text() for name in FORMATS}
     for name, report in reports.items():
         assert RECREATED in report, name
@@ -361,7 +361,7 @@ def rabbitmq_with(*shovels: str) -> dict[str, str]:
 def test_the_passwords_of_embedded_json_are_masked_in_the_base(run: Run, tmp_path: Path) -> None:
     commit(rabbitmq_with("pull"))
     write(rabbitmq_with())
-    run("check", "--base", "HEAD", *(f"--also={name}={tmp_path / name}" for name in FORMATS))
+    run("check", "--verbose", "--base", "HEAD", *(f"--also={name}={tmp_path / name}" for name in FORMATS))
     old_text = "\n".join(momlint.check(".", base="HEAD").sources["mq.yaml (base)"])
     for text in (old_text, *((tmp_path / name).read_text() for name in FORMATS)):
         assert "pull" in text

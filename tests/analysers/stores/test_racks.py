@@ -61,7 +61,8 @@ def test_six_brokers_in_three_groups(layout, options, mode, status):
 
 def test_a_proof_names_its_assumption_and_has_a_certificate():
     write_six_brokers("aabbcc")
-    assert "after all brokers had their racks" in " ".join(run("check", "--certificate", "proof.cert")[1].split())
+    assert "racks predate topics" in run("check", "--certificate", "proof.cert")[1]
+    assert "after all brokers had their racks" in " ".join(run("check", "--verbose")[1].split())
     assert '"orders",3,2,1]' in Path("proof.cert").read_text()
     assert run("verify", "proof.cert")[0] == 0
 

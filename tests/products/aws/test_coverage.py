@@ -53,7 +53,7 @@ def test_every_link_is_counted_once(more, status, covered, reason):
     coverage = record["coverage"]
     assert (record["status"], coverage["declared"], coverage["covered"]) == (status, 2, covered)
     assert coverage["omitted"] == ({reason: 1} if reason else {})
-    text = run("check")[1]
+    text = run("check", "--verbose")[1]
     assert f"{covered} of 2 declared links" in text
     assert ", 2 links" in text
     assert ASSUMED in text

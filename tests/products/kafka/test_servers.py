@@ -332,7 +332,9 @@ def test_a_cluster_does_not_change_the_requirements_of_other_brokers(file):
     before = verdict(require(topics))
     compose({**(bridged if file == "compose.yaml" else {}), "kafka": server(**{OFFSETS: 1})}, file)
     assert before.startswith("Proved")
-    assert verdict(require(topics)) == before
+    # A second deployment adds a line for each deployment.
+    after = [line for line in verdict(require(topics)).splitlines() if "compose.yaml" not in line]
+    assert after == before.splitlines()
     assert run("trace", ".", "--from", "edge", "--topic", "t/1")[0] == 0
     assert run("view", ".", "--output", "view.html")[0] == 0
 

@@ -111,7 +111,7 @@ def test_shared_wait_queue(work, expected):
         ),
         ({"bindings": [binding("x", "q", "a/#")]}, "Not proved: checked 1 binding, and a setting may not route"),
         ({"queues": [queue("q", **{"x-dead-letter-exchange": "gone"})]}, "Not proved: 1 message loss."),
-        ({"bindings": []}, "Nothing to prove: found no links between brokers."),
+        ({"bindings": []}, "Nothing to prove: the broker's settings were checked"),
     ],
 )
 def test_verdict_without_links(sections, expected):
