@@ -90,10 +90,9 @@ def _only_dials(service: Service, neighbours: Sequence[Service]) -> bool:
         or any(map(_OF_BROKERS.search, container.environment))
     ):
         return False
-    ports = {
-        *service.published.values(),
-        *(number for _, number in (service.pod.ports.values() if service.pod else ())),
-    }
+    ports = set(service.published.values())
+    if service.pod:
+        ports.update(number for _, number in service.pod.ports.values())
     if any(port in entry.ports for entry in DISTRIBUTIONS for port in ports):
         return False
     return all(own_names.isdisjoint(_dialled_hosts(other.container)) for other in neighbours)
