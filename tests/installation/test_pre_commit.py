@@ -133,7 +133,9 @@ def test_the_whole_repository(tmp_path: Path, hooks: tuple[Path, str]) -> None:
     failed = pre_commit(project, ok=False)
     assert failed.returncode == 1
     assert "error[MOM801]" in failed.stdout
-    assert "good.mom.yaml" not in failed.stdout
+    # The sound file has no finding, and keeps its own line in the verdict.
+    assert "good.mom.yaml:" not in failed.stdout
+    assert re.search(r"good\.mom\.yaml +2 publisher-to-subscriber routes", failed.stdout)
 
 
 def test_a_changed_file_checks_its_whole_deployment(tmp_path: Path, hooks: tuple[Path, str]) -> None:
