@@ -92,7 +92,7 @@ def _only_dials(service: Service, neighbours: Sequence[Service]) -> bool:
         return False
     ports = set(service.published.values())
     if service.pod:
-        ports.update(number for _, number in service.pod.ports.values())
+        ports.update(number for _, number in service.pod.ports.values() if number is not None)
     if any(port in entry.ports for entry in DISTRIBUTIONS for port in ports):
         return False
     return all(own_names.isdisjoint(_dialled_hosts(other.container)) for other in neighbours)
