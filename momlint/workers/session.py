@@ -162,6 +162,7 @@ class SparkDriver:
         self._conf = dict(conf or {})
         self._log: IO[bytes] | None = None
         self._java: subprocess.Popen[bytes] | None = None
+        self._gateway: Any = None
         self._spark: SparkSession | None = None
         self._launched = threading.Event()
         self._around = contextlib.ExitStack()
@@ -221,7 +222,7 @@ class SparkDriver:
             launch: Any = java_gateway.launch_gateway
             try:
                 gateway = launch(conf, {"stdout": self._log, "stderr": self._log})
-                self._java = gateway.proc
+                self._java, self._gateway = gateway.proc, gateway
             finally:
                 self._launched.set()
             context = SparkContext(conf=conf, gateway=gateway)
@@ -253,6 +254,7 @@ class SparkDriver:
                     run_in_thread(spark.stop, _STOP_SECONDS)
         finally:
             if java is not None:
+                _stop_finalising(self._gateway)
                 _end_java(java, spark is not None)
                 # Make the next session start a new JVM.
                 SparkContext._gateway = None
@@ -299,6 +301,19 @@ def run_in_thread(action: Callable[[], R], seconds: float | None = None) -> R:
     if failure:
         raise failure[0]
     return result[0]
+
+
+def _stop_finalising(gateway: Any) -> None:
+    """End py4j's thread that reports collected objects. It would dial the closed port for as long as Python runs.
+
+    `gateway.shutdown` does that too, but waits for a JVM that may hang.
+    """
+    from py4j.clientserver import SHUTDOWN_FINALIZER_WORKER
+
+    # There is no such thread if PYSPARK_PIN_THREAD is false.
+    tasks = getattr(gateway._gateway_client, "finalizer_deque", None)
+    if tasks is not None:
+        tasks.append(SHUTDOWN_FINALIZER_WORKER)
 
 
 def _end_java(process: subprocess.Popen[bytes], started: bool) -> None:

@@ -1,7 +1,9 @@
 """A long series of tasks moves to forked workers, and gives the same results as in one process."""
 
+import json
 import os
 import signal
+import subprocess
 import sys
 from functools import partial
 from itertools import count
@@ -9,7 +11,6 @@ from itertools import count
 import pytest
 
 from momlint.base import forking, spreading
-from momlint.base.recording import Recording
 from momlint.base.spreading import spread, workers_allowed
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks workers")
@@ -116,14 +117,26 @@ def test_an_error_is_raised_here_and_stops_the_workers(task_seconds, tmp_path):
     assert [*filter(is_running, os.listdir(tmp_path))] == [str(PARENT)]
 
 
+RECORDED_SERIES = """
+import json, pathlib
+from momlint.base.forking import results_of
+from momlint.base.recording import Recording
+
+tasks = [pathlib.Path(f"{number}.conf").read_text for number in range(12)]
+recording = Recording()
+with recording.active():
+    texts = list(results_of(tasks, lambda task: task() + "in a worker", 3))
+print(json.dumps([texts, list(recording.files), recording.is_complete]))
+"""
+
+
 @pytest.mark.slow
-def test_the_recording_gets_the_files_that_workers_read(task_seconds, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+def test_the_recording_gets_the_files_that_workers_read(tmp_path):
     for number in range(12):
         (tmp_path / f"{number}.conf").touch()
-    task_seconds(2)
-    recording = Recording()
-    with recording.active():
-        results(lambda number: (tmp_path / f"{number}.conf").read_text())
-    assert {f"{number}.conf" for number in range(12)} <= set(recording.files)
-    assert recording.is_complete
+    # A recording sees all threads and finalisers of its process, so it gets a process of its own.
+    output = subprocess.check_output([sys.executable, "-B", "-c", RECORDED_SERIES], cwd=tmp_path)
+    texts, files, is_complete = json.loads(output)
+    assert texts == ["in a worker"] * 12
+    assert {f"{number}.conf" for number in range(12)} <= set(files)
+    assert is_complete

@@ -1,4 +1,4 @@
-"""Test the errors and clean-up when Spark or its workers fail to start."""
+"""Test the errors when Spark or its workers fail to start, and the clean-up after a session."""
 
 from __future__ import annotations
 
@@ -148,3 +148,20 @@ def test_workers_without_the_packages(needs_spark: None, tmp_path: Path) -> None
     assert ran.returncode == 2
     assert "momlint: error: --spark: the workers failed: No module named " in ran.stderr
     assert "Traceback" not in ran.stderr
+
+
+ENDED_SESSION = """
+import sys, threading
+from momlint.workers.session import SparkDriver
+
+with SparkDriver("local[1]"):
+    pass
+for thread in threading.enumerate():
+    if thread is not threading.main_thread():
+        thread.join(float(sys.argv[1]))
+print(threading.active_count())
+"""
+
+
+def test_no_thread_outlives_its_session(needs_spark: None) -> None:
+    assert subprocess.check_output([sys.executable, "-c", ENDED_SESSION, str(HANG_SECONDS)], text=True) == "1\n"
