@@ -23,6 +23,7 @@ from momlint.inputs.model import ReadTimeout
 from momlint.inputs.overview import real_location
 from momlint.inputs.reopening import open_edited
 from momlint.lint.checks import run_checks
+from momlint.lint.moving import moved
 from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
 from momlint.products.registry import PRODUCTS
 from momlint.topology.load import section_place
@@ -356,18 +357,15 @@ def _moved(finding: Finding, corrections: Sequence[Correction], required: set[Li
         message = phrase("undelivered", **{**fields, "why": why[edit.kind]})
     if clients:
         message = phrase("affects-clients", **{**clients, "message": message})
-    places = [Related(finding.file, finding.span, finding.label), *finding.related]
+    at_edit = moved(finding, (edit.file, span))
     related = [
         *(Related(edit.file, at, f"and `{was}` to `{now}`") for at, was, now in edit.replacements[1:]),
         *(Related(other.edit.file, other.edit.replacements[0].span, f"or {other.edit.text}") for other in others),
-        *(at for at in places if (at.file, at.span.start.line) in required - {edit.line}),
+        *(at for at in at_edit.related if (at.file, at.span.start.line) in required - {edit.line}),
     ]
     alternatives = "".join(f"; or {other.edit.text} at {other.edit.file}:{other.edit.line[1]}" for other in others)
     return replace(
-        finding,
-        file=edit.file,
-        span=span,
-        anchor=finding.stable_location,
+        at_edit,
         message=message,
         label={"spelling": f"did you mean `{new}`?", "direction": "wrong direction"}.get(edit.kind, "blocks the topic"),
         help=first.advice + alternatives,

@@ -7,7 +7,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrases_in, reason_of
-from momlint.findings import Finding, Related
+from momlint.findings import Finding
+from momlint.lint.moving import at_cause
 from momlint.topology.takeover import Role, targets_of
 
 if TYPE_CHECKING:
@@ -29,7 +30,7 @@ def lead_to_missing_standbys(result: FileResult, opened: Opened) -> None:
                 for link, target in _stuck_links(finding, loaded.topology, opened.joined[loaded.index].network):
                     by_address[link.route.remote.addresses[-1]] = link, target
         if len(by_address) == 1:
-            result.findings[index] = _moved(finding, *by_address.popitem()[1])
+            result.findings[index] = _at_address(finding, *by_address.popitem()[1])
 
 
 def _stuck_links(finding: Finding, topology: Topology, network: Network) -> Iterator[tuple[Link, str]]:
@@ -52,15 +53,7 @@ def _stuck_links(finding: Finding, topology: Topology, network: Network) -> Iter
                     yield link, target
 
 
-def _moved(finding: Finding, link: Link, target: str) -> Finding:
+def _at_address(finding: Finding, link: Link, target: str) -> Finding:
     address = link.route.remote.addresses[-1]
-    return replace(
-        finding,
-        file=link.owner.file_of(address.at),
-        span=address.at.span,
-        anchor=finding.stable_location,
-        label=f"no standby address leads to `{target}`",
-        related=(Related(finding.file, finding.span, finding.label), *finding.related),
-        wrong_value=address.host,
-        is_at_cause=True,
-    )
+    setting = link.owner.file_of(address.at), address.at.span
+    return at_cause(replace(finding, wrong_value=address.host), setting, f"no standby address leads to `{target}`")

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import fields_of, phrase
 from momlint.inputs.overview import real_location
 from momlint.lint.corrections import UNDELIVERED, Corrector
+from momlint.lint.moving import at_cause
 from momlint.lint.near_misses import NearMiss, Replacement
-from momlint.lint.refusing_settings import at_cause
 
 if TYPE_CHECKING:
     from momlint.findings import Finding

@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.faults import FaultTrait, traits_in, wrong_value_in
 from momlint.base.phrasing import phrases_in, reason_of
-from momlint.findings import Finding, Problem, Related
+from momlint.findings import Problem
 from momlint.inputs.overview import real_location
+from momlint.lint.moving import at_cause
 from momlint.network.addresses import Address
 from momlint.source.clients import ClientCondition
 from momlint.verdict import Condition, Standing
@@ -44,20 +45,6 @@ def lead_to_refusing_settings(result: FileResult, opened: Opened) -> None:
             related = tuple(other for other in finding.related if other not in quoted)
             label = quoted[0].message if quoted else "no caller uses this port"
             result.findings[index] = at_cause(replace(finding, related=related), cause, label)
-
-
-def at_cause(finding: Finding, cause: Location, label: str) -> Finding:
-    """Return a finding at the setting that causes it. Its own location becomes its anchor."""
-    return replace(
-        finding,
-        file=cause[0],
-        span=cause[1],
-        anchor=finding.stable_location,
-        label=label,
-        related=(Related(finding.file, finding.span, finding.label), *finding.related),
-        cause=None,
-        is_at_cause=True,
-    )
 
 
 def _refusals(network: Network, opened: Opened) -> dict[Location, list[Problem]]:

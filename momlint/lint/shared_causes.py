@@ -21,6 +21,7 @@ from momlint.base.spelling import WORD
 from momlint.findings import Finding, Position, Related, Span
 from momlint.formats.terraform import MODULE_SUFFIXES
 from momlint.inputs.overview import real_files, real_location
+from momlint.lint.moving import moved
 from momlint.meaning import FindingRole
 from momlint.report.masking import mask_lines
 
@@ -55,14 +56,7 @@ def _with_cause(finding: Finding, cause: SharedCause, variables: Sequence[Source
     if len(variables) != 1 or finding.meaning.role is FindingRole.GAP:
         places = (Related(variable.file, variable.span, "the value is set here") for variable in variables)
         return replace(finding, cause=cause, related=(*finding.related, *places))
-    return replace(
-        finding,
-        cause=cause,
-        file=variables[0].file,
-        span=variables[0].span,
-        anchor=finding.stable_location,
-        related=(Related(finding.file, finding.span, "the template uses it here"), *finding.related),
-    )
+    return moved(replace(finding, cause=cause), (variables[0].file, variables[0].span), "the template uses it here")
 
 
 class _Fleet:

@@ -1,9 +1,11 @@
 """Tests that one wrong line gives one finding, which lists the requirements that it fails."""
 
+import random
 from pathlib import Path
 
 import pytest
 
+from momlint.lint.consequences import with_consequences_merged
 from momlint.verdict import Status
 from tests.lint.deployments import CLOSED, OPEN, bridge, compose, mosquittos, topology
 from tests.support.first_use import EDITS
@@ -11,6 +13,23 @@ from tests.support.repositories import check, run, write
 
 CONFIG = "/mosquitto/config/mosquitto.conf"
 FAILOVER = "failures:\n  scenarios: {hub-down: [hub]}\n  takeover: {hub: [spare]}\n"
+
+
+@pytest.fixture(autouse=True)
+def in_any_order(monkeypatch):
+    """Verify in each test that shuffled findings are merged into the same ones."""
+
+    def groups(findings):
+        return {(finding, frozenset(finding.repeats)) for finding in findings}
+
+    def merge(findings):
+        merged = with_consequences_merged(findings)
+        for seed in range(5):
+            shuffled = random.Random(seed).sample(findings, len(findings))
+            assert groups(with_consequences_merged(shuffled)) == groups(merged)
+        return merged
+
+    monkeypatch.setattr("momlint.lint.repeats.with_consequences_merged", merge)
 
 
 def faults(report):
