@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from momlint.base.faults import Stops, fault_of
-from momlint.findings import Problem, Severity
+from momlint.findings import Finding, Problem, Severity
 from momlint.network.broker import Broker
 
 
@@ -30,6 +30,12 @@ def graded(problem: Problem, *doubts: str) -> Problem:
 def doubted(problem: Problem, *doubts: str) -> Problem:
     """Add the doubts of a record that a problem rests on. A problem that could never be an error stays as it is."""
     return graded(problem, *doubts) if any(doubts) and _may_be_error(problem) else problem
+
+
+def confirmed(finding: Finding, evidence: str) -> Finding:
+    """Return a warning as an error, once some `evidence` has ruled out all its doubts."""
+    help_ = finding.help.replace(unless(finding.doubts[0]), f"; {evidence}")
+    return replace(finding, severity=Severity.ERROR, help=help_, doubts=())
 
 
 def _may_be_error(problem: Problem) -> bool:

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import rule_name
 from momlint.base.phrasing import reason_of
+from momlint.checks.certainty import stops_broker
 from momlint.meaning import LinkEffect
-from momlint.network.faulty_links import FaultyLinks, LinkPart, Part
+from momlint.network.faulty_links import BrokerPart, FaultyLinks, LinkPart, Part
 from momlint.network.lowering import Lowered
 
 if TYPE_CHECKING:
@@ -115,12 +116,24 @@ def configured_network(loaded: LoadedTopology) -> Network | None:
 def without_broken_links(loaded: LoadedTopology) -> tuple[Topology, list[Problem]]:
     """Return a topology in which the broken links forward nothing, and the faults that break them."""
     assert loaded.topology is not None
+    if (network := configured_network(loaded)) is None:
+        return loaded.topology, []
     faults = [problem for problem in loaded.problems if _breaks_link(problem)]
-    if not faults or (network := configured_network(loaded)) is None:
+    refusals = {
+        BrokerPart(broker.id): problem
+        for broker in network.brokers.values()
+        for problem in reversed(broker.problems)
+        if stops_broker(problem) and not problem.doubts
+    }
+    if not faults and not refusals:
         return loaded.topology, []
     links = WorkingLinks(loaded.topology, network)
     located = [fault for fault in faults if links.parts_of(fault)]
-    return links.without(part for fault in located for part in links.parts_of(fault)), located
+    parts = [part for fault in located for part in links.parts_of(fault)]
+    for refusal in refusals.values():
+        if refusal not in located:
+            located.append(refusal)
+    return links.without([*parts, *refusals]), located
 
 
 def _breaks_link(problem: Problem) -> bool:

@@ -7,16 +7,18 @@ is not ruled out here is a broker if a product's reader recognises its start or 
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.hosts import is_loopback
 from momlint.base.loading import lazy_pattern
 from momlint.formats.commands import commands_of, is_harmless, program_of
 from momlint.formats.containers import Container, WorkloadKind
 from momlint.formats.distributions import APPLICATION, Distribution, Distributions
 from momlint.formats.model import Service
+from momlint.network.addresses import read_address
+from momlint.network.locations import At
 from momlint.products.distributions import DISTRIBUTIONS
 
 #: The words in the names of images that accompany or use a broker, as in ``nats-box`` or ``rabbitmq-exporter``.
@@ -81,7 +83,7 @@ def _only_dials(service: Service, neighbours: Sequence[Service]) -> bool:
     container = service.container
     own_names = {service.name.lower(), *(name for names in service.networks.values() for name in names)}
     hosts = {*_dialled_hosts(container)}
-    if not hosts or hosts & {*own_names, "localhost", "127.0.0.1", "0.0.0.0"}:
+    if not hosts or hosts & own_names or any(map(is_loopback, hosts)):
         return False
     if (
         container.entrypoint
@@ -101,8 +103,8 @@ def _only_dials(service: Service, neighbours: Sequence[Service]) -> bool:
 def _dialled_hosts(container: Container) -> Iterator[str]:
     for name, variable in container.environment.items():
         if DISTRIBUTIONS.address.search(f"{name}={variable.value}"):
-            for address in variable.value.lower().split(","):
-                yield re.split("[:/]", address.rpartition("://")[2].rpartition("@")[2])[0].strip()
+            for address in variable.value.split(","):
+                yield read_address(address, At(0, 0, 0, 0)).host
 
 
 def images_advice(container: Container, kind: str, otherwise: str) -> str:

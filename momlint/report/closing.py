@@ -28,6 +28,8 @@ FIRST_WORDS: Final = {
 INDENT: Final = "  "
 #: The verdict names this many requirements that do not hold, each for a different reason.
 REQUIREMENTS_NAMED: Final = 3
+#: The short verdict only counts more external resources than these.
+_RESOURCES_NAMED: Final = 3
 _LINE_LENGTH: Final = 120 - len(INDENT)
 
 _WORDINGS: Final = {
@@ -169,18 +171,19 @@ def _checked(report: Report, *, verbose: bool) -> str:
             del counts["topic"], counts["queue"]
         others = [counted(number, noun) for noun, number in counts.items() if number > 0]
         scope = f" in {counted(summary.deployments, 'deployment')}" if summary.deployments > 1 else ""
-        return f"Checked {joined([*products, *parts, *_external(proof), *others])}{scope}."
+        return f"Checked {joined([*products, *parts, *_external(proof, verbose=verbose), *others])}{scope}."
     if summary.brokers > resources:
         parts.insert(0, counted(summary.brokers - resources - len(proof.external), "broker"))
-    parts += [counted(summary.links, "link"), *_external(proof)]
+    parts += [counted(summary.links, "link"), *_external(proof, verbose=verbose)]
     return f"Checked {counted(summary.deployments, 'deployment')}: {', '.join(parts)}."
 
 
-def _external(proof: Proof) -> Iterator[str]:
+def _external(proof: Proof, *, verbose: bool) -> Iterator[str]:
     """Count and list the external brokers, and then the other external nodes."""
     if names := sorted(set(proof.external)):
         yield f"{counted(len(names), 'external broker')} ({listed(names, plain=True)})"
     if names := sorted({name for _, name in proof.external_resources}):
         noun = common_noun(noun for noun, _ in proof.external_resources)
         count = counted(len(names), f"external {noun.singular}", f"external {noun.plural}")
-        yield f"{count} ({listed(names, plain=True)})"
+        is_listed = verbose or len(names) <= _RESOURCES_NAMED
+        yield f"{count} ({listed(names, plain=True)})" if is_listed else count

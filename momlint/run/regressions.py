@@ -10,8 +10,8 @@ from collections.abc import Collection, Hashable, Iterator, Sequence
 from dataclasses import replace
 
 from momlint.base.read_cache import real_path
-from momlint.checks.certainty import unless
-from momlint.findings import Finding, Severity
+from momlint.checks.certainty import confirmed
+from momlint.findings import Finding
 from momlint.formats.commands import commands_of
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Service
@@ -48,8 +48,7 @@ def raise_regressions(
             for position, finding in enumerate(result.findings):
                 held = finding.doubts and _held(finding, old_result, result)
                 if held and {*finding.doubts} <= {*_untouched_doubts(finding, old, new, edited)}:
-                    help_ = finding.help.replace(unless(finding.doubts[0]), "; the base revision connects")
-                    result.findings[position] = replace(finding, severity=Severity.ERROR, help=help_, doubts=())
+                    result.findings[position] = confirmed(finding, "the base revision connects")
 
 
 def _identity(deployment: Deployment) -> Hashable:

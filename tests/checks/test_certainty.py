@@ -56,8 +56,15 @@ def test_why_agrees_that_a_server_does_not_start():
     }
     write({"hub.conf": hub, "edge.conf": edge, "compose.yaml": compose(**servers)})
     assert codes(check()) == ["MOM808 error"]
-    _, output = run("why", ".", "--from", "edge", "--to", "hub", "--topic", "t")
+    exit_code, output = run("why", ".", "--from", "edge", "--to", "hub", "--topic", "t")
     assert "start broken" in " ".join(output.split())
+    assert exit_code == 1
+    assert output.splitlines()[1].startswith("does not arrive")
+
+
+def test_a_wrong_port_names_only_the_ports_that_the_client_can_use():
+    write({"compose.yaml": compose(bus={"image": "rabbitmq:4"}, app=client("amqp://bus:5673", "AMQP_URL"))})
+    assert [finding.label for finding in check().findings] == ["the broker listens on 5672"]
 
 
 @pytest.mark.parametrize(

@@ -106,7 +106,7 @@ def _closed_port(broker: Broker, connection: Connection, address: Address, remot
         help_ = f"correct the port to {min(usable)}, or add a listener for port {remote.port}"
     if remote.party == "link":
         help_ = f"correct the port; if a proxy forwards it, {manifest_advice(remote.peers, broker, target, address)}"
-    label = f"the broker listens on {listed([*map(str, sorted(target.ports))], plain=True) or 'no port'}"
+    label = f"the broker listens on {listed([*map(str, sorted(usable or target.ports))], plain=True) or 'no port'}"
     return graded(address_fault(broker, address, message, help_, label), *remote.doubts(broker))
 
 

@@ -21,6 +21,9 @@ MAX_SECONDS = 20
 MAX_OUTPUT = 20_000_000
 #: Applies on Linux only.
 MAX_MEMORY = 1_000_000_000
+_HELM_HELP = (
+    "make `helm template` succeed, such as with `--values FILE` or `helm dependency build`, or exclude the chart"
+)
 
 
 class RenderError(Exception):
@@ -55,7 +58,8 @@ def _run_once(command: tuple[str, ...], files: tuple[tuple[str, bytes], ...]) ->
             if _execute([program, *command[1:]], home) == 0:
                 return (home / "output").read_bytes()
             errors = (home / "errors").read_text("utf-8", "replace").replace(f"{home / 'input'}{os.sep}", "")
-            return RenderError(phrase("program-failed", name=name, why=reason(errors, (data for _, data in files))))
+            failure = phrase("program-failed", name=name, why=reason(errors, (data for _, data in files)))
+            return RenderError(failure, _HELM_HELP) if name == "helm" else RenderError(failure)
     except OSError as error:
         return RenderError(
             phrase("program-not-run", name=name, why=error.strerror), f"check the installation of `{name}`"
