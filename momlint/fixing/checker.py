@@ -76,18 +76,18 @@ class Checker:
             known = self._current[unit] = self.check(unit, dict(contents))
         return known._replace(contents=dict(contents))
 
-    def units_reading(self, file: str, contents: Mapping[str, bytes]) -> list[Unit]:
-        """Group the inputs with these contents, and return the deployments and topologies that read a file."""
+    def units_reading(self, files: Collection[str], contents: Mapping[str, bytes]) -> list[Unit]:
+        """Group the inputs with these contents, and return the deployments and topologies that read an edited file."""
         workspace, key = self.options.workspace(contents), frozenset(contents.items())
         if key not in self._groupings:
             self._groupings[key] = units_of([*self.inputs], workspace, self.inputs)
-        return affected_by([file], self._groupings[key], workspace)
+        return affected_by([*files], self._groupings[key], workspace)
 
-    def regroup(self, file: str, contents: Mapping[str, bytes]) -> None:
+    def regroup(self, files: Collection[str], contents: Mapping[str, bytes]) -> None:
         """Replace the deployments that read an edited file, because they store what its addresses led to."""
-        for unit in affected_by([file], [*self.files], self.options.workspace(contents)):
+        for unit in affected_by([*files], [*self.files], self.options.workspace(contents)):
             del self.files[unit]
-        for unit in self.units_reading(file, contents):
+        for unit in self.units_reading(files, contents):
             self.register(unit, contents)
 
     def sharing(self, unit: Unit, files: Collection[str]) -> Iterator[tuple[Unit, set[str]]]:

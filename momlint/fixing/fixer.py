@@ -18,7 +18,8 @@ from momlint.fixing.checker import Checker, Snapshot
 from momlint.fixing.cleanup import clean_up
 from momlint.fixing.routed import fix_routed
 from momlint.fixing.trials import FixTrials
-from momlint.fixing.values import ValueFix, ValueFixer
+from momlint.fixing.value_trials import ValueFix, finding_key
+from momlint.fixing.values import ValueFixer
 from momlint.fixing.verification import fixed_findings, is_better
 from momlint.inputs.model import first_file
 from momlint.inputs.units import units_of
@@ -95,7 +96,7 @@ class Fixer:
             included |= self._checker.files[unit] - {file}
         if inputs and not self.safe:
             self._checker.inputs = dict(inputs)
-            results += map(_result_of, self._values.fix())
+            results += (result for fix in self._values.fix() for result in _results_of(fix))
         mains = [unit for unit in self._checker.files if unit not in included]
         for number, unit in enumerate(mains, 1):
             progress(f"file {number} of {len(mains)}: {first_file(unit)}")
@@ -141,14 +142,21 @@ class Fixer:
         return end if accepted else start
 
 
-def _result_of(fix: ValueFix) -> FixResult:
-    return FixResult(
-        fix.file,
-        {fix.file: fix.data},
-        fix.gone,
-        changes=[(fix.file, fix.description)],
-        masked=_masked_lines([*fix.before, *fix.after], [fix.file]),
-    )
+def _results_of(fix: ValueFix) -> list[FixResult]:
+    """Return a result for each edit, with its finding. The first also has the findings that followed from them."""
+    results = [
+        FixResult(
+            edit.text.file, {edit.text.file: fix.contents[edit.text.file]}, changes=[(edit.text.file, edit.description)]
+        )
+        for edit in fix.edits
+    ]
+    owners = {finding_key(edit.finding): result for edit, result in zip(fix.edits, results, strict=True)}
+    for finding in fix.gone:
+        owners.get(finding_key(finding), results[0]).gone.append(finding)
+    masked = _masked_lines([*fix.before, *fix.after], [*fix.contents])
+    for result in results:
+        result.masked = masked
+    return results
 
 
 def _masked_lines(states: Iterable[Snapshot], files: Sequence[str]) -> dict[str, str]:
