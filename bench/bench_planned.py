@@ -1,14 +1,15 @@
-"""Time the graph engine on a large topology with tables for every single link failure.
+"""Time a check of a large topology with tables for every single link failure.
 
-    python -m bench.bench_planned [--brokers 1000] [--degree 6] [--runs 1] [--before CHECKOUT]
+    python -m bench.bench_planned [--brokers 1000] [--degree 6] [--topics 0] [--engine graph] [--before CHECKOUT]
 
-The tables are planned once. The benchmark measures the CPU seconds and peak memory of the whole ``momlint check
---engine graph`` process. `--before` also measures another checkout.
+The tables are planned once. The benchmark measures the CPU seconds and peak memory of the whole ``momlint check``
+process. Each topic has one publisher and five subscribers. `--before` also measures another checkout.
 """
 
 from __future__ import annotations
 
 import argparse
+import random
 import statistics
 import subprocess
 import sys
@@ -20,11 +21,22 @@ from bench.bench_folder import ROOT, cost
 from bench.bench_plan import topology_text
 
 
+def topics_text(brokers: list[str], count: int) -> str:
+    """Return a ``topics`` section with seeded publishers and subscribers."""
+    chance, lines = random.Random(7), ["topics:\n"]
+    for number in range(count):
+        publisher, *subscribers = chance.sample(brokers, 6)
+        lines.append(f"  t{number}: {{publishers: [{publisher}], subscribers: [{', '.join(subscribers)}]}}\n")
+    return "".join(lines)
+
+
 def main() -> None:
     """Run the benchmark and print its table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--brokers", type=int, default=1000)
     parser.add_argument("--degree", type=int, default=6)
+    parser.add_argument("--topics", type=int, default=0)
+    parser.add_argument("--engine", default="graph")
     parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--before", help="another checkout of momlint")
     options = parser.parse_args()
@@ -32,11 +44,14 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         source, planned = Path(folder) / "estate.yaml", Path(folder) / "planned.mom.yaml"
         text = topology_text(topology)
+        if options.topics:
+            topics = topics_text([broker.id for broker in topology.brokers], options.topics)
+            text = text.replace("failures:", f"{topics}failures:")
         source.write_text(text)
         plan = [sys.executable, "-m", "momlint", "plan", str(source), "--output", str(Path(folder) / "tables.parquet")]
         section = subprocess.run(plan, check=True, stdout=subprocess.PIPE, text=True, cwd=ROOT).stdout
         planned.write_text(text[: text.index("failures:")] + section)
-        check = [sys.executable, "-m", "momlint", "check", str(planned), "--engine", "graph", "-f", "json"]
+        check = [sys.executable, "-m", "momlint", "check", str(planned), "--engine", options.engine, "--no-cache"]
         checkouts = {"momlint": ROOT, **({"before": options.before} if options.before else {})}
         found: dict[str, list[tuple[float, float]]] = {name: [] for name in checkouts}
         for _ in range(options.runs):

@@ -11,10 +11,16 @@ _T = TypeVar("_T")
 LISTENERS: list[Callable[[str], None]] = []
 
 
-def counting(activity: str, items: Iterable[_T]) -> Iterator[_T]:
-    """Yield `items`, and announce each one as in ``reading file 3 of 40``. The total is omitted if it is unknown."""
+def announce(activity: str, file: str) -> None:
+    """Show what the run does with a file, as in ``evaluating: start.sh``."""
+    if LISTENERS:
+        LISTENERS[-1](f"{activity}: {file}")
+
+
+def counting(activity: str, items: Iterable[_T], file_of: Callable[[_T], str]) -> Iterator[_T]:
+    """Yield `items`, and announce each as in ``reading file 3 of 40: a.conf``. An unknown total is omitted."""
     total = f" of {len(items):,}" if isinstance(items, Sized) else ""
     for number, item in enumerate(items, 1):
         if LISTENERS:
-            LISTENERS[-1](f"{activity} {number:,}{total}")
+            announce(f"{activity} {number:,}{total}", file_of(item))
         yield item

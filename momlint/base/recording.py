@@ -51,6 +51,11 @@ class Recording:
         self.answers: dict[tuple[Any, ...], object] = {}
         #: How often each file or folder was read, other than to search for inputs.
         self.uses: Counter[str] = Counter()
+        #: The files that a search has ruled out by their name and content alone, by the question that it asked.
+        self.ruled_out: dict[str, set[str]] = {}
+        #: The same from an earlier run, and the stamps that those files had.
+        self.earlier_ruled_out: dict[str, set[str]] = {}
+        self.earlier_stamps: dict[str, Stamp] = {}
         #: Whether the result depends only on what is recorded.
         self.is_complete = True
         #: Whether an answer has changed during the run.
@@ -98,6 +103,8 @@ class Recording:
         ):
             self.has_conflict |= _has_conflict_after_merging(recorded, added)
         self.uses.update(other.uses)
+        for question, files in other.ruled_out.items():
+            self.ruled_out.setdefault(question, set()).update(files)
         self.has_conflict |= other.has_conflict
         self.is_complete &= other.is_complete
 
@@ -241,6 +248,30 @@ def note_search(path: str) -> None:
     """State that a folder was listed only to search for inputs, or that a file was read only to find it unrelated."""
     if recording := Recording.running:
         recording.uses[recording.name_of(path)] -= 1
+
+
+def note_ruled_out(file: str, question: str) -> None:
+    """State that the name and the content of a file alone show that it is not what a search asks for."""
+    if recording := Recording.running:
+        recording.ruled_out.setdefault(question, set()).add(recording.name_of(file))
+
+
+def was_ruled_out(file: str, question: str) -> bool:
+    """Return whether a search has ruled out the unchanged file before. The run then depends on that answer."""
+    if (recording := Recording.running) is None:
+        return False
+    name = recording.name_of(file)
+    if name not in recording.ruled_out.get(question, ()):
+        if name not in recording.earlier_ruled_out.get(question, ()):
+            return False
+        if name not in recording.files:
+            with paused():
+                recording.files[name] = _settled_stamp(name)
+        if recording.files[name] != recording.earlier_stamps[name]:
+            return False
+        note_ruled_out(name, question)
+    note_queries([("content", name)])
+    return True
 
 
 def note_unrepeatable() -> None:

@@ -13,9 +13,15 @@ from functools import cache
 from hashlib import file_digest
 from typing import Any, TypedDict
 
-from momlint.base.access import open_regular
+from momlint.base.access import open_regular, read_regular
+from momlint.base.loading import load
 from momlint.base.recording import Recording, answer_to, listing_of, stamp_of
-from momlint.inputs.discovery.discover import is_unrelated
+from momlint.inputs.discovery.discover import IS_INPUT, is_unrelated
+
+_CONTENT_TESTS = {
+    "has_match": "momlint.base.literals:has_match",
+    "is_config_of": "momlint.products.registry:is_config_of",
+}
 
 
 class CacheEvidence(TypedDict):
@@ -25,6 +31,8 @@ class CacheEvidence(TypedDict):
     files: dict[str, list[Any]]
     #: The stamp, or None, of each file that the search found unrelated. It may change as long as it stays unrelated.
     unrelated: dict[str, Any]
+    #: The unrelated files that must also keep failing a test of `momlint.base.screening`, by its question.
+    screened: dict[str, list[str]]
     #: The entries of each listed folder.
     folders: dict[str, dict[str, int]]
     #: The folders that were listed only by the search. They may gain and lose unrelated files.
@@ -37,7 +45,7 @@ def evidence_of(recording: Recording, max_bytes: int) -> CacheEvidence | None:
     """Return what a finished run depends on, or None if that is unknown or has changed during the run."""
     if not recording.is_complete or recording.has_conflict:
         return None
-    evidence = CacheEvidence(files={}, unrelated={}, folders=recording.folders, searched=[], answers=[])
+    evidence = CacheEvidence(files={}, unrelated={}, screened={}, folders=recording.folders, searched=[], answers=[])
     evidence["searched"] += (folder for folder in recording.folders if not recording.uses[folder])
     for file, stamp in recording.files.items():
         if not recording.uses[file]:
@@ -47,6 +55,9 @@ def evidence_of(recording: Recording, max_bytes: int) -> CacheEvidence | None:
         evidence["files"][file] = [content_of(file), *(stamp or ())]
         if stamp_of(file) != stamp:
             return None
+    for question, files in recording.ruled_out.items():
+        if question != IS_INPUT:
+            evidence["screened"][question] = [file for file in files if file in evidence["unrelated"]]
     for query, answer in recording.answers.items():
         if not (answer == stat.S_IFREG and query[0] in ("stat", "lstat") and _is_implied(query[1], evidence)):
             evidence["answers"].append([*query, answer])
@@ -73,9 +84,11 @@ def is_current(evidence: CacheEvidence, max_bytes: int) -> bool:
     for file, (digest, *stamp) in evidence["files"].items():
         if stamp_of(file) != tuple(stamp) and content_of(file) != digest:
             return False
-    for file, stamp in evidence["unrelated"].items():
-        current = stamp_of(file)
-        if current is not None and list(current) != stamp and not is_unrelated(file, max_bytes):
+    edited = {file for file, stamp in evidence["unrelated"].items() if list(stamp_of(file) or ()) != stamp}
+    if not all(is_unrelated(file, max_bytes) for file in filter(os.path.exists, edited)):
+        return False
+    for question, files in evidence["screened"].items():
+        if not all(_fails_test(file, question, max_bytes) for file in edited.intersection(files)):
             return False
     repositories = cache(_repository)
     for name, path, *arguments, answer in evidence["answers"]:
@@ -85,6 +98,14 @@ def is_current(evidence: CacheEvidence, max_bytes: int) -> bool:
         elif answer != answer_to(name, path, *arguments):
             return False
     return _are_folders_current(evidence, max_bytes)
+
+
+def _fails_test(file: str, question: str, max_bytes: int) -> bool:
+    test, _, argument = question.partition(" ")
+    try:
+        return not load(_CONTENT_TESTS[test])(argument, read_regular(file, max_bytes))
+    except OSError:
+        return False  # The new run decides whether the error matters.
 
 
 def _are_folders_current(evidence: CacheEvidence, max_bytes: int) -> bool:

@@ -13,6 +13,7 @@ from momlint.base.clock import limited
 from momlint.base.read_cache import ReadCache
 from momlint.base.recording import Recording, paused, stamp_of
 from momlint.cache.evidence import evidence_of, has_held_still, is_current
+from momlint.cache.searches import recall_searches, searches_of
 from momlint.cache.store import default_folder, digest_of, read_entry, write_entry
 from momlint.version import __version__
 
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from momlint.inputs.model import Workspace
 
 _MAX_VALIDATION_SECONDS = 60
+#: Fewer files are quick to search again. A run on a few named files must not replace the entry of a whole search.
+MIN_RULED_OUT = 100
 
 
 class RunCache:
@@ -77,8 +80,13 @@ class RunCache:
     @contextlib.contextmanager
     def recording(self) -> Iterator[None]:
         """Record what the block consults. If it succeeds, store its values with that evidence."""
+        searches = self._name("searches")
+        if stored := read_entry(self._folder, searches):
+            recall_searches(self._recording, stored)
         with self._recording.active():
             yield
+        if sum(map(len, self._recording.ruled_out.values())) >= MIN_RULED_OUT:
+            write_entry(self._folder, searches, searches_of(self._recording))
         with ReadCache().active():
             evidence = evidence_of(self._recording, self._max_bytes) if self._pending else None
         if evidence:

@@ -6,11 +6,13 @@ import contextlib
 import os
 import re
 from collections.abc import Callable, Mapping
+from functools import lru_cache
 from typing import Generic, TypeVar
 
 from momlint.base.access import Access
 from momlint.base.loading import lazy_pattern
 from momlint.base.read_cache import Parsed
+from momlint.base.screening import read_if_matching
 from momlint.base.tracing import note_queries, untraced
 from momlint.formats import unread
 from momlint.formats.filesystem import files_below, root_of
@@ -59,11 +61,11 @@ def files_matching_below(top: str, access: Access, pattern: str) -> Mapping[str,
     The search skips documents and excluded files.
     """
     found, search = {}, re.compile(pattern.encode()).search
-    for file in files_below(top, lambda name: _may_call(name.lower()), access.excludes):
+    for file in files_below(top, _may_call, access.excludes):
         # Discovery reports an unreadable input, and a link that leaves the root is never opened.
         with contextlib.suppress(OSError):
-            data = access.read(file)
-            if search(data.replace(b"\0", b"")) or search(os.fsencode(file)):
+            data = access.read(file) if search(os.fsencode(file)) else read_if_matching(pattern, file, access)
+            if data is not None:
                 found[file] = _COMMENT.sub("", decode(data)[0].text)
     return found
 
@@ -75,7 +77,9 @@ def assignments(name: str, text: str) -> list[str]:
     )
 
 
+@lru_cache(maxsize=1 << 14)
 def _may_call(name: str) -> bool:
+    name = name.lower()
     if name.endswith(DOCUMENT_SUFFIXES) or unread.is_ignored(name):
         return False
     return unread.may_matter(name) or _OTHER_NAMES.match(name) is not None

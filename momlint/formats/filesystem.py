@@ -9,13 +9,16 @@ import posixpath
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
-from functools import cached_property
+from functools import cached_property, lru_cache
 from itertools import filterfalse
 from typing import overload
 
 from momlint.base.access import Access, Refused
 from momlint.base.phrasing import phrase
+from momlint.base.progress import announce
+from momlint.base.read_cache import once_per_run
 from momlint.base.records import NamedTuple
+from momlint.base.screening import ContentTest, read_if
 from momlint.findings import Problem
 from momlint.formats.searched_folders import is_searched
 from momlint.source.decoding import decode
@@ -38,18 +41,31 @@ class Ignored(NamedTuple):
 
     def excludes(self, file: str) -> bool:
         """Return whether the build cannot see a repository file. The last matching pattern decides."""
-        parts = os.path.relpath(file, self.context).split(os.sep) if self.patterns else []
-        for pattern in reversed(self.patterns):
-            # The numbers of path parts that the pattern's words so far can match.
-            positions = {0}
-            for word in posixpath.normpath(pattern.lstrip("!/")).split("/"):
-                if word == "**" and positions:
-                    positions = set(range(min(positions), len(parts) + 1))
-                else:
-                    positions = {at + 1 for at in positions if at < len(parts) and fnmatchcase(parts[at], word)}
-            if positions:
-                return not pattern.startswith("!")
-        return False
+        return bool(self.patterns) and _is_ignored(self.patterns, self.context, file)
+
+
+@once_per_run
+def _is_ignored(patterns: tuple[str, ...], context: str, file: str) -> bool:
+    """Apply the patterns of a build context. The services and variants of a project often share them."""
+    parts = os.path.relpath(file, context).split(os.sep)
+    for pattern in reversed(patterns):
+        # The numbers of path parts that the pattern's words so far can match.
+        positions = {0}
+        for word in _words_of(pattern):
+            if word == "**":
+                positions = set(range(min(positions), len(parts) + 1))
+            else:
+                positions = {at + 1 for at in positions if at < len(parts) and fnmatchcase(parts[at], word)}
+            if not positions:
+                break
+        if positions:
+            return not pattern.startswith("!")
+    return False
+
+
+@lru_cache(maxsize=1024)
+def _words_of(pattern: str) -> list[str]:
+    return posixpath.normpath(pattern.lstrip("!/")).split("/")
 
 
 class Mount(NamedTuple):
@@ -155,6 +171,16 @@ class ContainerFiles:
                     return mount, name
         return None
 
+    def ruled_out(self, path: str, test: ContentTest, argument: str) -> str | None:
+        """Return the name of the file at an absolute path, if it is in a mounted folder and fails a test."""
+        found = self.find(path)
+        if found is None or found[0].target == path:
+            return None
+        try:
+            return found[1] if read_if(test, argument, found[1], self.access) is None else None
+        except (OSError, ValueError):
+            return None  # `read` raises the same error.
+
     def hides(self, path: str) -> bool:
         """Return whether the mounts replace or hide the file that a lower layer has at an absolute path."""
         return self.find(path) is not None or any(mount.hides for mount, _ in self._covering(path))
@@ -211,8 +237,12 @@ class ContainerPaths(Sequence[str]):
 
     @cached_property
     def _paths(self) -> list[str]:
-        candidates = {path for mount in self._files.mounts if mount.name for path in self._walk(mount)}
-        return sorted(path for path in candidates if path in self)
+        return [path for path in self.candidates if path in self]
+
+    @cached_property
+    def candidates(self) -> tuple[str, ...]:
+        """Return the paths of all mounted files, also the hidden and ignored ones. Testing each of them is slow."""
+        return tuple(sorted({path for mount in self._files.mounts if mount.name for path in self._walk(mount)}))
 
     def _walk(self, mount: Mount) -> Iterator[str]:
         if not os.path.isdir(mount.name):
@@ -240,6 +270,7 @@ class ContainerPaths(Sequence[str]):
                 return
 
 
+@lru_cache(maxsize=4096)
 def container_path(folder: str, path: str) -> str:
     """Return the normalised absolute path in a container."""
     return posixpath.normpath("/" + posixpath.join(folder, path).lstrip("/"))
@@ -252,6 +283,7 @@ def exists(access: Access, file: str) -> bool:
 
 def open_source(file: str, access: Access) -> PackagingFile:
     """Read a text file. Raise `OSError` on failure."""
+    announce("reading", file)
     return PackagingFile(file, decode(access.read(file))[0], folder_of(file))
 
 
@@ -260,8 +292,9 @@ def root_of(file: str, access: Access) -> str:
     return join("", access.root_for(file) if os.path.isabs(file) else os.path.relpath(access.root_for(file)))
 
 
+@once_per_run
 def listing(folder: str) -> tuple[list[str], list[str]]:
-    """Return the names of the folders and of the files in a folder. An unreadable folder has none."""
+    """Return the names of a folder's folders and files, in shared lists. An unreadable folder has none."""
     return next(os.walk(folder), (folder, [], []))[1:]
 
 

@@ -22,7 +22,8 @@ class Format(NamedTuple):
     If it `has_clients`, its containers may be the clients of a broker.
 
     A format can have `pieces`, which takes the arguments of `read` and returns plain records. `read_piece` takes one of
-    them in place of the files. The projects of all pieces are those of `read`, and no piece needs another.
+    them in place of the files, and then the name of a variant or None. With a name, it may omit the other variants. The
+    projects of all pieces are those of `read`, and no piece needs another.
     """
 
     suffixes: tuple[str, ...]

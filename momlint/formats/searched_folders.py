@@ -1,7 +1,9 @@
-"""Decides which folders a search enters."""
+"""Decides which folders a search enters, and which files of package managers it skips."""
 
 import os
 
+#: Large files that only list packages, although their suffixes are those of inputs.
+LOCK_FILES = ("package-lock.json", "npm-shrinkwrap.json", "packages.lock.json", "pnpm-lock.yaml")
 _SKIPPED_FOLDERS = {
     "node_modules", "bower_components", "jspm_packages", "__pycache__", "venv", "site-packages", "dist-packages",
     "Godeps", "vcpkg_installed", "ISSUE_TEMPLATE",

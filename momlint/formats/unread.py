@@ -11,12 +11,14 @@ import os
 import re
 from functools import cache
 
+from momlint.base.literals import may_match
 from momlint.base.loading import lazy_pattern
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats import compose
 from momlint.formats.keywords import Keywords
 from momlint.formats.known_products import Products
+from momlint.formats.searched_folders import LOCK_FILES
 from momlint.formats.shared_signatures import all_signatures
 from momlint.formats.signatures import LinkSignature
 from momlint.source.decoding import Text, decode
@@ -28,6 +30,8 @@ _SECRET = b"kind: secret"
 #: A file of more bytes than this is searched without its embedded archives and keys, which are slow to search.
 _LARGE = 100_000
 _LONG_BASE64 = re.compile(rb"(?<![A-Za-z0-9+/])[A-Za-z0-9+/]{4096,}+=*")
+#: Maps each character of Base64 to 1, and any other to 0.
+_IS_BASE64 = bytes(bytes([code]).isalnum() or code in b"+/" for code in range(256))
 
 _SUFFIXES = {
     "script": "sh bash zsh ksh fish ps1 psm1 bat cmd py rb rake pp pl groovy mk dockerfile service http"
@@ -46,10 +50,11 @@ _SUFFIXED = lazy_pattern(
     r"(?!ba?c?k|old|orig|save|rej$|sw.$|te?mp$|rpm|dpkg|ucf|pac(?:new|save)|[\d_-]{6}|disable|off$|unused"
     r"|example|sample|dist$|default$|patch|diff|snap|golden|(?:[cm]?[jt]sx?|go|java|cs|php|map)$)[\w-]+$"
 )
-#: Documents, templates of documents, and Python and Ruby tests.
+#: Documents, templates of documents, Python and Ruby tests, and lock files.
 _IGNORED = lazy_pattern(
     r"(?:readme|licen[cs]e|copying|notice|change(?:s|log)|history|news|todo|authors|contributing|notes)(?:\.|$)"
     r"|.*\.(?:md|rst|adoc|html?)(?:\.|$)|test_.*\.py$|.*_(?:test|spec)\.(?:py|rb)$"
+    rf"|(?:{'|'.join(map(re.escape, LOCK_FILES))})$"
 )
 #: Schemas describe settings without applying them.
 _SCHEMA = r"""(?m)\A\s*\{\s*"\$schema"\s*:\s*"https?://json-schema|^ {0,4}"?(?:openapi|swagger|asyncapi)"? *:"""
@@ -66,6 +71,8 @@ _COMMENTS = (
     r"(?s:(?<!\$)\{#[\s-].*?(?:#\}|\Z))",
     r"(?s:^<#.*?(?:#>|\Z))",
 )
+#: The look-ahead rejects most positions before any alternative is tried.
+_ANY_COMMENT = rf"(?m)(?=^|[ \t]#|[<{{])(?:{'|'.join(_COMMENTS)})"
 _DOCSTRING = r'''(?s)(?:\A(?:#![^\n]*)?|:(?=[ \r]*\n))\s*+r?("""|\'\'\').*?\1'''
 #: The rest of a YAML line and the more deeply indented lines after it. Group 1 is the line's indentation.
 _BLOCK = r".*(?:\n(?:\1 .*|[ \r]*$))*+"
@@ -99,7 +106,7 @@ def may_matter(name: str) -> bool:
 
 
 def is_ignored(name: str) -> bool:
-    """Return whether a file is a document or a test, whatever its suffix is."""
+    """Return whether a file is a document, a test or a lock file, whatever its suffix is."""
     return _IGNORED.match(os.path.basename(name).lower()) is not None
 
 
@@ -115,21 +122,28 @@ def find(
     kind = _kind(base)
     if kind is None or (0 in data[:1024] and not data.startswith((b"\xff\xfe", b"\xfe\xff"))):
         return []
-    data = _LONG_BASE64.sub(_unless_binary, data) if len(data) > _LARGE else data
-    keywords = _keywords(None if built else kind, products).found_in(
-        data.replace(b"\0", b"").lower() + os.fsencode(base)
-    )
+    if len(data) > _LARGE and b"\1" * 4096 in data.translate(_IS_BASE64):
+        data = _LONG_BASE64.sub(_unless_binary, data)
+    lowered = data.replace(b"\0", b"").lower() + os.fsencode(base)
+    keywords = _keywords(None if built else kind, products).found_in(lowered)
     if not keywords:
         return []
-    candidates = [signature for signature in all_signatures(products) if not keywords.isdisjoint(signature.keywords)]
+    candidates = [
+        signature
+        for signature in all_signatures(products)
+        if not keywords.isdisjoint(signature.keywords)
+        and may_match(signature.context, lowered)
+        and may_match(signature.pattern, lowered)
+    ]
     has_secret = kind == "yaml" and _SECRET in keywords
+    if not (candidates or has_secret):
+        return []
     text = decode(data)[0]
     if _is_description(name, text.text, products):
         return []
     kind = "compose" if compose.detect(name, data, products) else kind
     code = without_comments(name, kind, text.text)
-    title = _title(name, kind, code)
-    whole = code
+    whole, own_kind = code, kind
     if built:
         kind, code = "compose", _blank(_COPIED_TEXT, code)
     by_help: dict[str, tuple[int, LinkSignature]] = {}
@@ -140,6 +154,7 @@ def find(
             if offset is not None:
                 by_help[signature.help] = (offset, signature)
     places = sorted(by_help.values()) or (_encoded(name, code, products) if has_secret else [])
+    title = _title(name, own_kind, whole) if places else ""
     return [problem_at(name, title, text, *place) for place in places[:MAX_PROBLEMS]]
 
 
@@ -193,7 +208,7 @@ def _blank(pattern: str, text: str) -> str:
 
 def without_comments(name: str, kind: str, text: str) -> str:
     """Replace the comments and descriptions in a file of this `kind` with spaces."""
-    text = _blank("(?m)" + "|".join(_COMMENTS), text.replace("\r\n", " \n").replace("\r", "\n"))
+    text = _blank(_ANY_COMMENT, text.replace("\r\n", " \n").replace("\r", "\n"))
     if name.endswith(".py"):
         return _blank(_DOCSTRING, text)
     return _blank(_PROSE, text) if kind == "yaml" else text
@@ -208,10 +223,10 @@ def _search(signature: LinkSignature, name: str, kind: str, code: str) -> int | 
         code = re.sub(r"[\\`^] ?\n", lambda match: " " * len(match[0]), _blank(_PRINTED, code))
     elif kind == "compose" and signature.has_reader:
         code = _blank(_INLINE_CONFIG, code)
-    match = re.search(signature.pattern, code, re.MULTILINE)
-    if match is None or not re.search(signature.context, f"{os.path.basename(name)}\n{code}", re.MULTILINE):
+    if not re.search(signature.context, f"{os.path.basename(name)}\n{code}", re.MULTILINE):
         return None
-    return match.end() - len(match[0].lstrip())
+    match = re.search(signature.pattern, code, re.MULTILINE)
+    return None if match is None else match.end() - len(match[0].lstrip())
 
 
 def _has_shell_syntax(name: str) -> bool:

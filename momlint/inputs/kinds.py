@@ -12,6 +12,7 @@ from typing import Final
 
 from momlint.base.loading import load
 from momlint.formats.registry import DOCUMENT_SUFFIXES, FORMATS
+from momlint.formats.searched_folders import LOCK_FILES
 from momlint.inputs.packagings import known_products
 from momlint.source.utf8 import as_utf8
 
@@ -42,6 +43,8 @@ _SECTION = rb"['\"]?(?:momlint|brokers|links|topics|routing|failures|colours|gro
 def may_be_input(path: str) -> bool:
     """Return whether a file with this name is worth opening."""
     name = path.lower()
+    if name.endswith(LOCK_FILES) and os.path.basename(name) in LOCK_FILES:
+        return False
     if name.endswith(_YAML + DOCUMENT_SUFFIXES) or load(_MAY_BE_NATIVE)(path) or load(_MAY_BE_UNREAD)(path):
         return True
     return name.endswith(_FORMAT_SUFFIXES) and not load(_IS_IGNORED)(path)

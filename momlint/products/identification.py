@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator
+import re
+from collections.abc import Callable, Iterable, Iterator
 
+from momlint.base.read_cache import once_per_run
 from momlint.formats.commands import commands_of
 from momlint.formats.containers import Container, WorkloadKind
 from momlint.formats.distributions import Distribution
+from momlint.formats.filesystem import ContainerFiles, ContainerPaths
 from momlint.formats.model import Service
 from momlint.products.distributions import DISTRIBUTIONS
 from momlint.products.product import Product
-from momlint.products.registry import PRODUCTS
+from momlint.products.registry import PRODUCTS, is_config_of
 from momlint.products.text import optional_file
-from momlint.source.files import Files
-from momlint.source.utf8 import as_utf8
+from momlint.source.files import Files, RecordingFiles
 
 
 def identify(container: Container, files: Files) -> Iterator[Product]:
@@ -53,19 +55,47 @@ def _may_be_configured(product: Product, container: Container, files: Files) -> 
     """Return whether API calls or mounted files may show that a private image runs a product."""
     if container.requests:
         return True
-    if not container.paths:
-        return False
-    parts = [part for entry in DISTRIBUTIONS if entry.reader == product.kind for part in entry.paths]
-    command = _command_text(container)
-    for path in container.paths:
-        name = posixpath.basename(path)
-        if name.startswith(product.names) or any(part in path for part in parts):
+    paths = container.paths
+    candidates = paths.candidates if isinstance(paths, ContainerPaths) else tuple(paths)
+    for path, is_evident in _suggestive_paths(product.kind, candidates, _command_text(container)):
+        if path not in paths:
+            continue
+        if is_evident:
             return True
-        if name in command or any(suffix in name for suffix in product.suffixes):
-            file = optional_file(files, "", path)
-            if file and (posixpath.basename(file.name) in product.names or product.detect(as_utf8(file.data))):
-                return True
+        if _is_ruled_out(product, files, path):
+            continue
+        file = optional_file(files, "", path)
+        if file and (posixpath.basename(file.name) in product.names or is_config_of(product.kind, file.data)):
+            return True
     return False
+
+
+def _is_ruled_out(product: Product, files: Files, path: str) -> bool:
+    """Screen a file, so that the run does not depend on every data file in an application's build context."""
+    mounted = files.wrapped if isinstance(files, RecordingFiles) else files
+    name = mounted.ruled_out(path, is_config_of, product.kind) if isinstance(mounted, ContainerFiles) else None
+    if name is not None and isinstance(files, RecordingFiles):
+        files.names.append(name)
+    return name is not None
+
+
+@once_per_run
+def _suggestive_paths(kind: str, paths: tuple[str, ...], command: str) -> list[tuple[str, bool]]:
+    """Return the paths that may configure a product, each with whether its name alone shows that."""
+    product = PRODUCTS[kind]
+    parts = [part for entry in DISTRIBUTIONS if entry.reader == kind for part in entry.paths]
+    has_part, has_suffix = _search_for(parts), _search_for(product.suffixes)
+    suggestive = []
+    for path in paths:
+        name = path.rpartition("/")[2]
+        is_evident = name.startswith(product.names) or bool(has_part(path))
+        if is_evident or name in command or has_suffix(name):
+            suggestive.append((path, is_evident))
+    return suggestive
+
+
+def _search_for(words: Iterable[str]) -> Callable[[str], object]:
+    return re.compile("|".join(map(re.escape, words)) or "(?!)").search
 
 
 def broker_distribution(service: Service) -> Distribution | None:

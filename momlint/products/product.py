@@ -6,8 +6,12 @@ import re
 from collections.abc import Callable, Mapping
 from functools import cache
 
+from momlint.base.literals import may_match
 from momlint.base.records import NamedTuple
 from momlint.network.protocols import Family
+
+#: A smaller file is as quick to search as to filter.
+_LARGE = 10_000
 
 
 class SuggestedEdit(NamedTuple):
@@ -88,12 +92,16 @@ def _compiled(pattern: bytes, start: bytes = b"") -> re.Pattern[bytes]:
     return re.compile(start + pattern, re.MULTILINE)
 
 
+def _may_have(data: bytes, pattern: bytes) -> bool:
+    return len(data) < _LARGE or may_match(pattern, data.lower())
+
+
 def has(data: bytes, pattern: bytes) -> bool:
     """Return whether the regular expression occurs in `data`."""
-    return _compiled(pattern).search(data) is not None
+    return _may_have(data, pattern) and _compiled(pattern).search(data) is not None
 
 
 def has_line(data: bytes, pattern: bytes) -> bool:
     """Return whether a line of `data` starts with the regular expression, ignoring indentation."""
     # Searching for a line break is several times faster than testing `^` at every position.
-    return _compiled(pattern, rb"\n[ \t]*").search(b"\n" + data) is not None
+    return _may_have(data, pattern) and _compiled(pattern, rb"\n[ \t]*").search(b"\n" + data) is not None

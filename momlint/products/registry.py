@@ -68,6 +68,11 @@ def may_be_native(name: str) -> bool:
     return without_template_suffix(name).lower().endswith(SUFFIXES)
 
 
+def is_config_of(kind: str, data: bytes) -> bool:
+    """Return whether the content of a file is like the configuration of a product."""
+    return PRODUCTS[kind].detect(as_utf8(data))
+
+
 def kind_of(name: str, data: bytes) -> str | None:
     """Return the product that a file configures, or None. A name without a suffix counts as a ``.conf`` file."""
     base = name.replace("\\", "/").rpartition("/")[2].lower()

@@ -41,24 +41,24 @@ class RecordingFiles:
     """Wraps `Files` and records the names of the files that were read."""
 
     def __init__(self, files: Files) -> None:
-        self._files = files
+        self.wrapped = files
         self.names: list[str] = []
 
     def read(self, parent: str, path: str) -> File:
         """Read the file at `path`."""
-        file = self._files.read(parent, path)
+        file = self.wrapped.read(parent, path)
         self.names.append(file.name)
         return file
 
     def folder(self, parent: str, path: str, suffix: str) -> list[File]:
         """Read the files in the folder `path` whose names end with `suffix`, sorted by name."""
-        files = self._files.folder(parent, path, suffix)
+        files = self.wrapped.folder(parent, path, suffix)
         self.names += [file.name for file in files]
         return files
 
     def entries(self, parent: str, path: str) -> list[str]:
         """Return the sorted names of the files and folders in the folder `path`."""
-        return self._files.entries(parent, path)
+        return self.wrapped.entries(parent, path)
 
 
 class RepositoryFiles:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import lru_cache
 from typing import NamedTuple
 
 from momlint.base.loading import lazy_pattern
@@ -30,12 +31,12 @@ def inside(node: ScalarNode, lines: Sequence[str], start: int, end: int) -> Span
     Apart from escapes, parsing a scalar changes only whitespace, so this counts the other characters. A blank substring
     gets an empty span after the preceding character.
     """
-    letters = list(_letters(node, lines))
-    expected = [character for character in node.text if not character.isspace()]
-    if not letters or [letter.character for letter in letters] != expected:
+    own_lines = tuple(lines[node.start_line : node.end_line + 1])
+    letters = _located(node.text, own_lines, node.start_line, node.start_column, node.end_column)
+    if not letters:
         return None
-    first = sum(not character.isspace() for character in node.text[:start])
-    count = sum(not character.isspace() for character in node.text[start:end])
+    first = sum(map(len, node.text[:start].split()))
+    count = sum(map(len, node.text[start:end].split()))
     if count:
         opening, closing = letters[first], letters[first + count - 1]
         return Span(Position(opening.line + 1, opening.start + 1), Position(closing.line + 1, closing.end + 1))
@@ -44,19 +45,25 @@ def inside(node: ScalarNode, lines: Sequence[str], start: int, end: int) -> Span
     return Span(place, place)
 
 
-def _letters(node: ScalarNode, lines: Sequence[str]) -> Iterator[_Letter]:
-    opener = lines[node.start_line][node.start_column : node.start_column + 1]
+@lru_cache(maxsize=1)  # Callers locate each word of one scalar in turn.
+def _located(text: str, lines: tuple[str, ...], start_line: int, start_column: int, end_column: int) -> list[_Letter]:
+    """Return the letters in the lines of a scalar, or none unless they spell its text."""
+    letters = list(_letters(lines, start_line, start_column, end_column))
+    return letters if "".join(letter.character for letter in letters) == "".join(text.split()) else []
+
+
+def _letters(lines: Sequence[str], start_line: int, start_column: int, end_column: int) -> Iterator[_Letter]:
+    opener = lines[0][start_column : start_column + 1]
     quote = opener if opener in ("'", '"') else ""
     # A block's first line is its header: `|` or `>`, and perhaps a comment. No plain scalar begins with these.
-    first_line = node.start_line + 1 if opener in ("|", ">") else node.start_line
-    for number in range(first_line, node.end_line + 1):
+    for number in range(1 if opener in ("|", ">") else 0, len(lines)):
         line = lines[number]
-        at = node.start_column + len(quote) if number == node.start_line else 0
-        stop = node.end_column - len(quote) if number == node.end_line else len(line)
+        at = 0 if number else start_column + len(quote)
+        stop = end_column - len(quote) if number == len(lines) - 1 else len(line)
         while at < stop:
             character, width = _character(line, at, quote)
             if not character.isspace():
-                yield _Letter(character, number, at, at + width)
+                yield _Letter(character, start_line + number, at, at + width)
             at += width
 
 

@@ -73,7 +73,9 @@ def pieces(
     return [TemplateGroup(tuple(members), tuple(grouped_parents[group])) for group, members in grouped_files.items()]
 
 
-def read_piece(piece: TemplateGroup, access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
+def read_piece(
+    piece: TemplateGroup, access: Access, variables: Mapping[str, str], products: Products, _variant: str | None = None
+) -> list[Project]:
     """Return the projects of one piece."""
     reader = _Reader(Templates(access), variables, products)
     trees = [tree for parent in piece.parents if (tree := reader.tree_of(parent))]

@@ -15,7 +15,7 @@ from momlint.source.value_parsing import parse
 from momlint.source.values import PackagingFile, Table, Value, text_at
 
 NAME = re.compile(r"(?i).*\.(?:sh|bash|bat|cmd|ps1|mk|service|ya?ml)|(?:make|just|jenkins)file|package\.json|build")
-KEYWORD = re.compile(rb"(?:docker|podman) (?:image )?build|build:|build-push-action")
+KEYWORD = r"(?:docker|podman) (?:image )?build|build:|build-push-action"
 
 
 def builds_in(source: PackagingFile) -> Iterator[ImageBuild]:

@@ -11,12 +11,13 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.read_cache import Parsed, once_per_run
+from momlint.base.screening import read_if_matching
 from momlint.formats.compose.build_commands import ImageBuild
 from momlint.formats.compose.build_files import KEYWORD, NAME, builds_in
 from momlint.formats.compose.dockerfile import default_name, is_dockerfile
 from momlint.formats.filesystem import exists, files_below, open_source
 from momlint.formats.known_products import Products
-from momlint.formats.searched_folders import is_vendor
+from momlint.formats.searched_folders import LOCK_FILES, is_vendor
 from momlint.source.values import Invalid, folder_of, join
 
 #: The search opens no further folder after this many names.
@@ -88,13 +89,13 @@ def _build_files(folder: str) -> list[str]:
 
 
 def _has_commands(name: str) -> bool:
-    return bool(NAME.fullmatch(name) or is_dockerfile(name))
+    return name not in LOCK_FILES and bool(NAME.fullmatch(name) or is_dockerfile(name))
 
 
 def _read(file: str, access: Access) -> Iterator[ImageBuild]:
     # Without this file the image stays unknown, which the product's reader reports.
     with contextlib.suppress(OSError, Invalid):
-        if KEYWORD.search(access.read(file)) and not access.excludes(file):
+        if not access.excludes(file) and read_if_matching(KEYWORD, file, access):
             source = open_source(file, access)
             yield from filter(None, (_located(build, file, access) for build in builds_in(source)))
 

@@ -12,6 +12,7 @@ from momlint.base.access import Access
 from momlint.base.loading import lazy_pattern
 from momlint.base.read_cache import Parsed
 from momlint.base.records import NamedTuple
+from momlint.base.screening import read_if_matching
 from momlint.formats.allow_lists import allow_lists
 from momlint.formats.compose import MAIN_NAMES
 from momlint.formats.compose.build_commands import constants, substitute
@@ -80,7 +81,7 @@ def commands_for(file: str, access: Access) -> list[ComposeCommand]:
             # Discovery reports an unreadable file. A document only shows what a user might type.
             with contextlib.suppress(OSError, Invalid):
                 is_code = not os.path.basename(name).lower().startswith("readme")
-                if is_code and re.search(rb"compose|docker stack", access.read(name)) and not access.excludes(name):
+                if is_code and not access.excludes(name) and read_if_matching("compose|docker stack", name, access):
                     starts += _commands(open_source(name, access), access)
         _FOUND.put(root, access.most, starts)
     return starts
@@ -104,6 +105,8 @@ def _commands(source: PackagingFile, access: Access) -> Iterator[ComposeCommand]
     from momlint.formats.printed import without_printed
 
     text = _joined(source.text.text)
+    if not any(word in text for word in ("docker", "podman", "nerdctl", "$")):
+        return  # Neither the text nor a variable can name a program of `_COMMAND`.
     variables, is_script = constants(text), source.file.endswith((".sh", ".bash"))
     exported = exported_by(source.file, text, variables)
     loads = [path for path in _LOADS.findall(text) if "env" in path.lower()]

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.phrasing import phrase
+from momlint.base.progress import announce
 from momlint.findings import Problem
 from momlint.formats.filesystem import ContainerFiles, Mount, container_path
 from momlint.formats.known_products import Products
@@ -58,6 +59,7 @@ def run_command(
 ) -> ScriptRun:
     """Evaluate a command line. `given` holds the values from momlint's command line."""
     shell = Interpreter(state, disk, words[0] if words else at, given)
+    announce("evaluating a script", shell.at.pieces[0].source.file)
     shell.ignores_defaults = ignores_defaults
     try:
         return ScriptRun(shell, state, len(words), shell.start(words))

@@ -32,10 +32,19 @@ _GUESS_HELP = "name the files of each deployment with `-var-file` in a script"
 
 
 def read_roots(
-    roots: Sequence[Root], plans: Sequence[str], access: Access, variables: Mapping[str, str], products: Products
+    roots: Sequence[Root],
+    plans: Sequence[str],
+    access: Access,
+    variables: Mapping[str, str],
+    products: Products,
+    variant: str | None = None,
 ) -> Iterator[Project]:
-    """Yield the projects of the plans, and of the root modules that no plan replaces."""
-    files = ModuleFiles(access, own_folders={root.folder for root in roots})
+    """Yield the projects of the plans, and of the root modules that no plan replaces.
+
+    With a `variant`, the other environments of a root module may be omitted.
+    """
+    # The other variants are likely to follow, and then share the parsed files.
+    files = ModuleFiles(access, own_folders=() if variant else {root.folder for root in roots})
     declarations_in = cache(partial(declarations.load, files=files))
     planned, replaced = read_plans(
         plans, [root.folder for root in roots], RootEvaluation("", files, variables, products), declarations_in
@@ -51,9 +60,17 @@ def read_roots(
         deployments = environments(
             new_run(), module, [*variable_files, *sorted(root.variable_files)], is_called=root.is_called
         )
+        wanted = [environment for environment in deployments if _variant_of(environment, root.folder) == variant]
+        if len(wanted) == 1:
+            deployments = wanted
         with collector_paused():
             projects = list(_read_environments(deployments, new_run, declarations_in))
         yield from _as_sites(projects, deployments, files) or (project for _, project in projects)
+
+
+def _variant_of(environment: ModuleEnvironment, folder: str) -> str:
+    paths = (os.path.relpath(file, folder) for file in environment.named or [environment.file] if file)
+    return "+".join(paths).replace(os.sep, "/")
 
 
 def _read_environments(
@@ -70,8 +87,7 @@ def _read_environments(
         values = read_values(new_run(), reader.root, environment, [])
         if environment.is_guess and any(all(values.get(name) == used[name] for name in used) for used in seen):
             continue
-        paths = (os.path.relpath(file, run.folder) for file in environment.named or [environment.file] if file)
-        variant = reserve("+".join(paths).replace(os.sep, "/"), variants)
+        variant = reserve(_variant_of(environment, run.folder), variants)
         file = environment.file or reader.project.file
         at = Scalar("", PackagingFile(file, run.files.text(file), ""))
         if environment.is_guess:

@@ -37,8 +37,10 @@ def pieces(files: Sequence[str], access: Access, _variables: Mapping[str, str], 
     return [RootGroup(roots, plans)] if plans else [RootGroup((root,)) for root in roots]
 
 
-def read_piece(piece: RootGroup, access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
-    """Return the projects of one piece."""
+def read_piece(
+    piece: RootGroup, access: Access, variables: Mapping[str, str], products: Products, variant: str | None = None
+) -> list[Project]:
+    """Return the projects of one piece. With a `variant`, the others may be omitted."""
     from momlint.formats.terraform.projects import read_roots
 
-    return list(read_roots(piece.roots, piece.plans, access, variables, products))
+    return list(read_roots(piece.roots, piece.plans, access, variables, products, variant))

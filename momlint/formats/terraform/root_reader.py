@@ -11,7 +11,7 @@ import os
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import lru_cache, partial
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
@@ -176,7 +176,7 @@ class RootReader:
             *(
                 folder
                 for folder, module_texts in texts.items()
-                if any(re.search(pattern, text) for text in module_texts)
+                if any(_has_match(pattern, text) for text in module_texts)
             ),
         }
         calls = {module.folder: {*map(module.local_source, module.all("module"))} for module in self.declared}
@@ -200,10 +200,12 @@ class RootReader:
                         yield from unlisted.in_body(provider, f"provider.{provider.block.labels[0]}", lists, "provider")
 
     def _resources(self, wanted: Callable[[HclBlock], bool]) -> list[ResourceInstance]:
+        declared = {module.declared.folder: module.declared for module in self.modules}
+        blocks = {folder: [*filter(wanted, module.all("resource"))] for folder, module in declared.items()}
         return [
             instance
             for module in self.modules
-            for block in filter(wanted, module.declared.all("resource"))
+            for block in blocks[module.declared.folder]
             for instance in module.instances(block)
         ]
 
@@ -270,3 +272,9 @@ def _blocks(module: Declarations) -> list[HclBlock]:
 
 def _type(block: HclBlock) -> str:
     return f"data.{block.labels[0]}" if block.type == "data" else block.labels[0]
+
+
+@lru_cache(maxsize=512)
+def _has_match(pattern: str, text: str) -> bool:
+    """Search a module's file once for all environments."""
+    return re.search(pattern, text) is not None

@@ -17,7 +17,8 @@ from momlint.base.loading import load
 from momlint.base.phrasing import Phrase, phrase
 from momlint.base.progress import counting
 from momlint.base.read_cache import keep_content, real_path
-from momlint.base.recording import note_search
+from momlint.base.recording import note_ruled_out, note_search, was_ruled_out
+from momlint.base.tracing import StepTrace, note_queries
 from momlint.inputs.discovery.ignored import HOW_TO_CHECK, IGNORED, ignored_configs
 from momlint.inputs.discovery.walking import FolderWalk, slashed
 from momlint.inputs.kinds import TOPOLOGY, TOPOLOGY_SUFFIXES, UNREAD, classify, has_topology_name, may_be_input
@@ -25,6 +26,8 @@ from momlint.inputs.model import Workspace
 
 #: The path that stands for standard input.
 STDIN = "-"
+#: The question under which the cache keeps the files that are no inputs.
+IS_INPUT = "is_input"
 _NOTHING_FOUND = (
     "no topology or broker configuration found: momlint looks for broker configuration files, files that deploy "
     "or set up brokers (such as Compose, Kubernetes, Terraform, Ansible and shell scripts), *.mom.yaml, "
@@ -140,12 +143,17 @@ def fallback_kind(path: str, most: int) -> str:
 
 
 def _kind(path: str, data: bytes, most: int) -> str | None:
-    kind = classify(path, data) or _included_kind(path, data, most)
+    trace = StepTrace(lambda _: None)
+    with trace.active():
+        kind = classify(path, data) or _included_kind(path, data, most)
+    note_queries(trace.queries)
     # A configuration file that is no input on its own may be a fragment of one.
     if len(data) < most and (kind is not None or path.endswith(".conf")):
         keep_content(path, data)
     elif kind is None and not has_topology_name(path):
         note_search(path)
+        if not trace.queries:  # No other file has a say in the answer.
+            note_ruled_out(path, IS_INPUT)
     return kind
 
 
@@ -220,7 +228,8 @@ class _Search:
 
     def add_folder(self, path: str) -> None:
         walk = FolderWalk(self.excluded, gitignore=self.gitignore)
-        files = counting("searching file", _read_ahead(walk.files(path), self.most))
+        entries = (entry for entry in walk.files(path) if entry.is_symlink() or not was_ruled_out(entry.path, IS_INPUT))
+        files = counting("searching file", _read_ahead(entries, self.most), lambda file: slashed(file[0]))
         added = [self.add_file(*file, inputs_only=True, folder=path) for file in files]
         self.found.failures += walk.failures
         if any(added):

@@ -125,7 +125,7 @@ def read_outlines(kinds: Mapping[str, str], workspace: Workspace) -> dict[str, B
     known = stage(kinds, workspace) if stage else {}
     return {
         file: known.get(file) or read_outline(file, kind, workspace)
-        for file, kind in counting("reading file", kinds.items())
+        for file, kind in counting("reading file", kinds.items(), lambda entry: entry[0])
     }
 
 

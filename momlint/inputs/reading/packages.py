@@ -118,13 +118,15 @@ def _read_batch(kind: str, files: Sequence[str], workspace: Workspace) -> _Read:
     return result
 
 
-def _read_piece(kind: str, piece: object, files: Sequence[str], access: Access, workspace: Workspace) -> list[Project]:
+def _read_piece(
+    kind: str, piece: object, files: Sequence[str], access: Access, workspace: Workspace, variant: str | None = None
+) -> list[Project]:
     products = known_products()
 
     def read(_: Sequence[str], variables: Mapping[str, str]) -> list[Project]:
         # The copy has its own limit on the number of names that patterns may search.
         found: list[Project] = load(FORMATS[kind].read_piece)(
-            piece, access.instead(access.contents), variables, products
+            piece, access.instead(access.contents), variables, products, variant
         )
         return found
 

@@ -29,10 +29,13 @@ from momlint.source.decoding import Text
 
 
 class ReadingStep(NamedTuple):
-    """`read` returns the projects in some `files`. `identity` covers its arguments."""
+    """`read` returns the projects in some `files`. `identity` covers its arguments.
+
+    If it returns several variants, it takes the name of one, and may then omit the others.
+    """
 
     identity: object
-    read: Callable[[], list[Project]]
+    read: Callable[..., list[Project]]
     files: Sequence[str]
 
 
@@ -66,7 +69,8 @@ def run_steps(steps: Sequence[ReadingStep], workspace: Workspace) -> list[list[P
         else:
             missing.append(number)
     tasks = [partial(attempt_files, readers[number].read, steps[number].files) for number in missing]
-    for number, reading in zip(counting("reading project", missing), spread(tasks, _portable), strict=True):
+    numbers = counting("reading project", missing, lambda number: min(steps[number].files, default=""))
+    for number, reading in zip(numbers, spread(tasks, _portable), strict=True):
         reader = readers[number]
         if reading is not None:
             # The cache keeps only seals, so it cannot restore an unsealed project or a text with marked credentials.
@@ -84,6 +88,8 @@ class _Reader:
         self._queries: set[Query] = {UNREPEATABLE if key is None else ("step", key)}
         self._whole: Sequence[Whole] | None = None
         self._packed: Sequence[bytes | None] = ()
+        #: The projects that were read again on their own, by their number.
+        self._variants: dict[int, Project] = {}
 
     def read(self, *, stays_whole: bool = False) -> _Reading:
         """Run the step. Raise `ReadTimeout`, or the error of its function."""
@@ -150,10 +156,24 @@ class _Reader:
         return whole
 
     def _member(self, number: int, seal: Seal) -> object:
-        joinable = self._whole_at(number, seal).project.joinable
+        is_one_of_several = self._whole is None and seal.variant and len(self._packed) > 1
+        project = self._variant_at(number, seal) if is_one_of_several else None
+        joinable = (project or self._whole_at(number, seal).project).joinable
         if joinable is None:
             raise OSError(phrase("changed-while-read"))
         return joinable.member
+
+    def _variant_at(self, number: int, seal: Seal) -> Project | None:
+        """Read one environment again. All environments of several large modules would not fit in memory together."""
+        if number not in self._variants:
+            with collecting_afterwards(), traced(self._queries):
+                projects = self._workspace.in_time(partial(self._step.read, seal.variant), len(self._step.files))
+            for project in projects:
+                if (project.file, project.variant) == (seal.file, seal.variant):
+                    residents().admit([project], self._variants.clear, is_needed=True)
+                    self._variants[number] = project
+        self._lend()
+        return self._variants.get(number)
 
     def _whole_at(self, number: int, seal: Seal) -> Whole:
         """Return project `number` as objects. Run the step again if they are no longer in memory."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cache, lru_cache
 from typing import Final
 
 from momlint.base.phrasing import joined, phrase
@@ -185,13 +186,23 @@ def _other_release(
     return None
 
 
+@cache
+def _names_in(catalogue: Catalogue, releases: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(name for release in releases for name in catalogue.names(release)))
+
+
+@lru_cache(maxsize=1024)  # The members of a cluster repeat their settings.
+def _meant_name(key: str, names: tuple[str, ...]) -> str | None:
+    return misspelt_name(key, names)
+
+
 def _unknown_name(catalogue: Catalogue, setting: WrittenSetting, version: Version, doubt: str) -> Problem | None:
     """Return the problem with a name that no release has. If the version may be newer, only a misspelling counts."""
     if _is_outside(catalogue, version):
         return None
     title, name = catalogue.title, setting.name[:_LONGEST_NAME]
-    names = dict.fromkeys(key for release in catalogue.releases_for(version) for key in catalogue.names(release))
-    meant = misspelt_name(setting.key[:_LONGEST_NAME], names)
+    names = _names_in(catalogue, catalogue.releases_for(version))
+    meant = _meant_name(setting.key[:_LONGEST_NAME], names)
     if meant is None and (catalogue.ignores_unknown or not catalogue.covers(version)):
         return None
     if meant is None and catalogue.releases_for(version) == catalogue.releases[-1:]:

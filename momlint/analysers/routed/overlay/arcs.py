@@ -272,7 +272,7 @@ def separated(
     if not is_two_way(overlay):
         yield from ((colour, apart) for colour, apart in unconnected(overlay, colours, sources, dests) if apart.any())
         return
-    if colours.size * overlay.arc_tail.size > _BLOCK:
+    if colours.size * overlay.arc_tail.size > _BLOCK // 16:
         colours = colours[~known_connected(overlay, colours)]
     step = max(1, _BLOCK // max(overlay.n, 1))
     for first in range(0, colours.size, step):

@@ -7,6 +7,7 @@ import re
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Sequence
 
+from momlint.base.literals import may_match
 from momlint.base.phrasing import phrase
 from momlint.formats import unread
 from momlint.formats.allow_lists import allow_lists
@@ -39,7 +40,7 @@ _TILT_CALL = re.compile(r"""\bhelm(?:_resource\([^,()]*,|\()\s*["'](?P<chart>[^\
 
 def find(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
     """Yield a release for each command. A command in a document is no evidence of a release."""
-    for file, data in (repository.files | repository.files_ending(OTHER_SCRIPTS)).items():
+    for file, data in (repository.files | repository.files_ending(OTHER_SCRIPTS, "(?i)helm")).items():
         # Windows PowerShell saves scripts as UTF-16. Any other file with a zero byte is a binary.
         letters = data.replace(b"\0", b"") if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else data
         is_candidate = b"helm" in letters.lower() and any(action.encode() in letters for action in _ACTIONS)
@@ -134,7 +135,7 @@ def unread_installers(repository: ManifestRepository) -> Iterator[HelmChartRelea
     """Yield a release without values for each chart that a tool without a reader installs, or a malformed file."""
     tools = re.compile(rb'"helm_release"|\bchart_ref:|\bchartPath:|(?m:^helmCharts:|^helm:\s+(?:\w.*\s+)*?chart:)')
     for file, data in repository.files.items():
-        is_candidate = any(word in data for word in (b"helm", b"chart"))
+        is_candidate = may_match(tools.pattern, data.lower())
         if file in repository.errors or (is_candidate and tools.search(data)):
             source = repository.source(file)
             pattern = r"""(?m)\b(?:chart|chart_ref|chartPath|path)["']? *[:=] *["']?([^\n"']+)"""

@@ -10,6 +10,7 @@ from functools import cached_property
 
 from momlint.base.access import MAX_LOOKED_AT, Access
 from momlint.base.labels import VARIANT_WORDS
+from momlint.base.screening import read_if_matching
 from momlint.formats.filesystem import files_below, open_source, root_of
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import document_ranges
@@ -42,17 +43,20 @@ class ManifestRepository:
     @cached_property
     def files(self) -> dict[str, bytes]:
         """Return the YAML files, scripts and Terraform files that are not excluded."""
-        return self._read(_NAME.fullmatch)
+        return self._read(_NAME.fullmatch, self.access.read)
 
-    def files_ending(self, suffixes: tuple[str, ...]) -> dict[str, bytes]:
-        """Return the files that have one of the lower-case suffixes and are not excluded."""
-        return self._read(lambda name: name.lower().endswith(suffixes))
+    def files_ending(self, suffixes: tuple[str, ...], pattern: str) -> dict[str, bytes]:
+        """Return the files that have one of the lower-case suffixes, match the pattern and are not excluded."""
+        return self._read(
+            lambda name: name.lower().endswith(suffixes), lambda file: read_if_matching(pattern, file, self.access)
+        )
 
-    def _read(self, is_wanted: Callable[[str], object]) -> dict[str, bytes]:
+    def _read(self, is_wanted: Callable[[str], object], read: Callable[[str], bytes | None]) -> dict[str, bytes]:
         files, excludes = {}, self.access.excludes
         for file in files_below(self.root, is_wanted, lambda path: is_vendor(path) or excludes(path), MAX_LOOKED_AT):
             with contextlib.suppress(OSError):  # Discovery reports an unreadable file.
-                files[file] = self.access.read(file)
+                if (data := read(file)) is not None:
+                    files[file] = data
         return files
 
     def having(self, *words: bytes) -> list[str]:

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from functools import cache, lru_cache
 
+from momlint.base.literals import may_match
 from momlint.base.loading import load
 from momlint.formats.distributions import Distribution
 from momlint.formats.known_products import Products
@@ -29,7 +30,9 @@ IMAGE = re.compile(r"""image["']? *:(?:\s++(?:registry:.*+\s++)?repository:)? *[
 def mentions_broker(text: str, products: Products) -> bool:
     """Return whether a text seems to start or configure a broker."""
     text = without_blobs(text).lower()
-    return bool(_broker_pattern(products).search(text)) or _has_image_of(products.kinds, text, products)
+    pattern = _broker_pattern(products)
+    is_named = may_match(pattern, text.encode(errors="replace")) and re.search(pattern, text) is not None
+    return is_named or _has_image_of(products.kinds, text, products)
 
 
 def _has_image_of(readers: Collection[str], text: str, products: Products) -> bool:
@@ -45,10 +48,10 @@ def distribution_of(image: str, products: Products) -> Distribution | None:
 
 
 @cache
-def _broker_pattern(products: Products) -> re.Pattern[str]:
+def _broker_pattern(products: Products) -> str:
     """Return a pattern for a broker's image or chart, such as ``image: rabbitmq:4``, its settings or its API paths."""
     declared = products.kubernetes
-    return re.compile(
+    return (
         rf"""(?:image|repository|chart)["']? *:.{{0,200}}?(?:{products.name_pattern}|{declared.other_images})"""
         # Exclude a registry path and a companion image, such as `nats-box` or `rabbitmq-exporter`.
         r"(?![\w-]{0,50}(?:/|operator|exporter|reloader|surveyor|-box|-account|-kafka|-client))"

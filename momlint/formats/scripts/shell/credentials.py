@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 
 from momlint.formats.scripts.shell.strings import MARKER, Str
 from momlint.report.masking.text import find_secrets
@@ -11,16 +12,18 @@ from momlint.source.credentials import mark_value, mark_written
 
 #: The rest of a word from its first character that would need quotes.
 _NEEDS_QUOTES = re.compile(r"""[\s"'`;&|].*""", re.DOTALL)
+#: Loops and functions repeat their commands.
+_secrets_in = lru_cache(maxsize=1024)(find_secrets)
 
 
 def mark_command(words: Sequence[Str], scripts: Sequence[Str]) -> None:
     """Mark the credentials in an expanded command: the values of its options, and those inside one word."""
     line = " ".join(_NEEDS_QUOTES.sub(lambda rest: "x" * len(rest[0]), word.value) for word in words)
-    secrets, offset = find_secrets(line), 0
+    secrets, offset = _secrets_in(line), 0
     for word in words:
         length = len(word.value)
         inside = [(start - offset, min(end - offset, length)) for start, end in secrets if 0 <= start - offset < length]
-        _mark(word, [*inside, *find_secrets(word.value)], scripts)
+        _mark(word, [*inside, *_secrets_in(word.value)], scripts)
         offset += length + 1
 
 

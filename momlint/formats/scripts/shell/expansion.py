@@ -10,6 +10,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from typing import NamedTuple
 
 from momlint.base.loading import lazy_pattern
@@ -26,6 +27,7 @@ OUTPUT = "COMMAND_OUTPUT"
 _BRACES = lazy_pattern(r"\{(?:([0-9]{1,9})\.\.([0-9]{1,9})|([a-z])\.\.([a-z])|([^{},]*+,[^{}]*+))\}")
 #: Any brace expansion. It finds the forms that `_BRACES` does not support, such as ``{1..9..2}``.
 _OTHER_BRACES = re.compile(r"\{[^{}]*?(?:,|\.\.)[^{}]*+\}")
+_PLAIN = re.compile(r"[\w./:=@,+ -]+")
 
 
 class _Chunk(NamedTuple):
@@ -39,7 +41,7 @@ class _Chunk(NamedTuple):
 
 def expand(shell: Shell, word: ShellWord) -> Str:
     """Expand a word to one string, as in an assignment."""
-    return _joined(shell.script.cut(word.start, word.end), _chunks(shell, word.parts))
+    return _joined(shell.script.part(word.start, word.end), _chunks(shell, word.parts))
 
 
 def expand_pattern(shell: Shell, word: ShellWord) -> str:
@@ -51,6 +53,9 @@ def expand_fields(shell: Shell, words: Iterable[ShellWord]) -> list[Str]:
     """Expand the words of a command."""
     fields: list[Str] = []
     for word in words:
+        if plain := _plain_field(shell, word):
+            fields.append(plain)
+            continue
         for parts in _braces(shell, word.parts):
             for chunks in _split(shell, _chunks(shell, parts)):
                 shell.spend()
@@ -71,11 +76,27 @@ def expand_fields(shell: Shell, words: Iterable[ShellWord]) -> list[Str]:
     return fields
 
 
+def _plain_field(shell: Shell, word: ShellWord) -> Str | None:
+    """Return the field of a word that no expansion changes, as most words are. Return None for any other word."""
+    if len(word.parts) != 1 or not isinstance(text := word.parts[0].content, str) or not _PLAIN.fullmatch(text):
+        return None
+    field = shell.script.part(word.parts[0].start, word.parts[0].end)
+    if field.value != text or len(field.pieces) > 1:
+        return None
+    shell.spend(2, field)  # One step for the part, and one for the field.
+    return field
+
+
 def separator_pattern(shell: Shell) -> str:
     """Return a regular expression for one field separator. Group 1 matches if it is not only white space."""
     separators = value.value if (value := shell.get("IFS")) else " \t\n"
     if MARKER.search(separators):
         shell.skip("IFS")
+    return _separator_pattern(separators)
+
+
+@lru_cache(maxsize=32)
+def _separator_pattern(separators: str) -> str:
     groups = (
         "".join(character for character in separators if character.isspace() == wanted) for wanted in (True, False)
     )
@@ -176,7 +197,7 @@ def _glob(shell: Shell, pattern: str) -> list[str]:
 def _chunks(shell: Shell, parts: Sequence[WordPart]) -> Iterator[_Chunk]:
     """Expand each part of a word: literal text, a parameter, arithmetic or a command substitution."""
     for part in parts:
-        at, content = shell.script.cut(part.start, part.end), part.content
+        at, content = shell.script.part(part.start, part.end), part.content
         shell.spend(1, at)
         if isinstance(content, str):
             yield _Chunk(at if at.value == content else at.with_value(content), part.quoted)

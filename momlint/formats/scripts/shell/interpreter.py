@@ -108,7 +108,7 @@ class Interpreter(Shell):
     def run(self, statement: ShellStatement) -> Status:
         """Evaluate a statement of the current script."""
         first = _START.match(self.script.value, statement.start)
-        self.at = self.script.cut(statement.start, first.end() if first else statement.start)
+        self.at = self.script.part(statement.start, first.end() if first else statement.start)
         at, assumptions_before = self.at, self.assumptions
         with self._nested():
             if statement.kind == "command":

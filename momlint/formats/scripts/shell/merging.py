@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from momlint.base.loading import lazy_pattern
 from momlint.formats.filesystem import OPTIONAL
@@ -28,8 +28,9 @@ def merge_states(shell: Shell, states: Sequence[ShellState], guard: BranchGuard)
     if all(state is first for state in states):
         return first
     shell.spend(sum(len(state.variables) + len(state.files) for state in states) // 10)
-    names = dict.fromkeys(name for state in states for name in state.variables)
-    variables = {name: _variable(name, [state.variables.get(name) for state in states], guard) for name in names}
+    variables, functions = _merge_variables(states, guard), first.functions
+    if any(state.functions is not functions for state in states):
+        functions = {name: _definitions(name, states) for state in states for name in state.functions}
     files = _merge_files(shell, states, guard)
     options = frozenset.intersection(*(state.options for state in states))
     # Without the two options that only end a script, it makes at least the same calls.
@@ -38,7 +39,7 @@ def merge_states(shell: Shell, states: Sequence[ShellState], guard: BranchGuard)
     return first._replace(
         variables=variables,
         files=files,
-        functions={name: _definitions(name, states) for state in states for name in state.functions},
+        functions=functions,
         closed=all(state.closed for state in states),
         is_overridden=any(state.is_overridden for state in states),
         options=options,
@@ -49,6 +50,17 @@ def merge_states(shell: Shell, states: Sequence[ShellState], guard: BranchGuard)
     )
 
 
+def _merge_variables(states: Sequence[ShellState], guard: BranchGuard) -> Mapping[str, Variable]:
+    """Merge the variables that a branch has changed. The others are the same objects in all states."""
+    first = states[0].variables
+    changed: dict[str, None] = {}
+    for other in (state.variables for state in states if state.variables is not first):
+        changed |= {name: None for name, variable in other.items() if first.get(name) is not variable}
+        changed |= dict.fromkeys(first.keys() - other.keys())
+    merged = {name: _variable(name, [state.variables.get(name) for state in states], guard) for name in changed}
+    return {**first, **merged} if merged else first
+
+
 def _merge_files(shell: Shell, states: Sequence[ShellState], guard: BranchGuard) -> dict[str, Str | None]:
     """Merge the versions of each file that any branch has written or removed."""
     first, at = states[0], guard.at
@@ -57,6 +69,9 @@ def _merge_files(shell: Shell, states: Sequence[ShellState], guard: BranchGuard)
     instances = tuple(f"{folder}/" for folder in shell.instances if is_first_start(guard, first, folder))
     for path in dict.fromkeys(path for state in states for path in state.files):
         versions = [state.files[path] if path in state.files else shell.disk.read(path) for state in states]
+        if path != switched and all(version is versions[0] for version in versions):
+            files[path] = versions[0]
+            continue
         # After `[ -f FILE ] || create FILE`, the file has the created content.
         tested = re.findall(r"(?m)^test (?:! )?-[efds] (\S+)$", guard.evidence)
         is_tested = any(f"{path}/".startswith(first.path(name) + "/") for name in tested)
@@ -94,13 +109,14 @@ def merge_texts(shell: Shell, texts: Sequence[Str], at: Str) -> Str:
     if all(text.value == longest.value for text in texts):
         return next((text for text in texts if text.doubt), longest)
     shell.spend(sum(text.value.count("\n") for text in texts))
-    relevant = [[line for line in text.lines() if not _is_irrelevant(line.value)] for text in texts]
+    all_lines = [text.lines() for text in texts]
+    relevant = [[line for line in lines if not _is_irrelevant(line.value)] for lines in all_lines]
     if len({tuple(without_tuning(line.value) for line in lines) for lines in relevant}) == 1:
         return longest.doubted(at) if any(text.doubt for text in texts) else longest
     if len({len(lines) for lines in relevant}) == 1:
         merged = iter([_setting(lines) for lines in zip(*relevant, strict=True)])
-        return at.join(line if _is_irrelevant(line.value) else next(merged) for line in texts[0].lines()).doubted(at)
-    shared = set.intersection(*({line.value for line in text.lines()} for text in texts))
+        return at.join(line if _is_irrelevant(line.value) else next(merged) for line in all_lines[0]).doubted(at)
+    shared = set.intersection(*({line.value for line in lines} for lines in all_lines))
     shortest = min(texts, key=lambda text: len(text.value))
     return (shortest if all(line.value in shared for line in shortest.lines()) else at.with_value("")).doubted(at)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import cache
 
 from momlint.formats.allow_lists import allow_lists
 from momlint.formats.scripts.shell.strings import Str
@@ -38,7 +39,7 @@ class CommandOptions:
     def of(cls, command: str, words: Sequence[Str], *, mixed: bool = True) -> CommandOptions:
         """Parse the arguments of a command that has a section in ``support/shell.toml``."""
         listed = allow_lists("shell")[command]
-        options = cls(words, " ".join(name[:-1] for name in listed.names() if name.endswith("=")), mixed=mixed)
+        options = cls(words, _valued_options(command), mixed=mixed)
         gaps = (name for name, _ in options.given if listed.status(name) == listed.status(f"{name}=") == "gap")
         options.gap = next((f"{command} {'-' * min(len(name), 2)}{name}" for name in gaps), "")
         return options
@@ -72,3 +73,8 @@ class CommandOptions:
                 self.given.append((option, waiting.pop() if waiting and end == len(word.value) else word.cut(end)))
                 return
             self.given.append((option, word.with_value("")))
+
+
+@cache
+def _valued_options(command: str) -> str:
+    return " ".join(name[:-1] for name in allow_lists("shell")[command].names() if name.endswith("="))

@@ -49,8 +49,8 @@ class Str:
     """An immutable string of one or more pieces. `doubt` locates a command that changes it in an unknown way."""
 
     def __init__(self, pieces: Iterable[StringPiece], doubt: Str | None = None) -> None:
-        self.pieces = tuple(pieces)
-        self.value = "".join([piece.text for piece in self.pieces])
+        self.pieces = pieces = tuple(pieces)
+        self.value = pieces[0].text if len(pieces) == 1 else "".join([piece.text for piece in pieces])
         self.doubt = doubt
 
     @classmethod
@@ -74,7 +74,9 @@ class Str:
     @property
     def settled(self) -> str | None:
         """Return the text that a condition sees, or None if it is unknown."""
-        return None if self.doubt or UNKNOWN in self.value else _UNSET_MARKER.sub("", self.value)
+        if self.doubt or UNKNOWN in self.value:
+            return None
+        return _UNSET_MARKER.sub("", self.value) if UNSET in self.value else self.value
 
     @property
     def text(self) -> str:
@@ -84,9 +86,22 @@ class Str:
     def cut(self, start: int, end: int | None = None) -> Str:
         """Return ``value[start:end]``. The offsets must not be negative."""
         end = len(self.value) if end is None else max(start, end)
+        if len(self.pieces) == 1:
+            return Str((self.pieces[0].cut(start, end),), self.doubt)
         first, last = (bisect_right(self._offsets, offset) - 1 for offset in (start, max(start, end - 1)))
         parts = zip(self.pieces[first : last + 1], self._offsets[first : last + 1], strict=True)
         return Str((piece.cut(max(start - offset, 0), end - offset) for piece, offset in parts), self.doubt)
+
+    def part(self, start: int, end: int) -> Str:
+        """Like `cut`, for a script. Loops and functions ask for the same parts many times."""
+        part = self._parts.get((start, end))
+        if part is None:
+            part = self._parts[start, end] = self.cut(start, end)
+        return part
+
+    @cached_property
+    def _parts(self) -> dict[tuple[int, int], Str]:
+        return {}
 
     def with_value(self, text: str) -> Str:
         """Return other text at the same location."""

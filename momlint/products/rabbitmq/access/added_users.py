@@ -7,6 +7,7 @@ import re
 from typing import Final
 
 from momlint.base.access import Access
+from momlint.base.screening import read_if_matching
 from momlint.formats.callers import CachedSearch
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import below, files_below, root_of
@@ -18,11 +19,13 @@ _SEARCHED: Final = re.compile(
     r"(?i)[^.]+|.*\.(?:sh|bash|ps1|bat|cmd|mk|ya?ml|json|tf|tofu|j2|tpl|pp|rb|py|go|[jt]s|java|kt|cs|http|md|rst|adoc|txt)"
 )
 #: Commands, API paths, modules, resources and exported definitions that create users.
-_ADDS_USERS: Final = re.compile(
-    rb"ctl\b[^\n]{0,200}?add_user|declare\W+user|users\W+declare|api/(?:users/|definitions)|import_definitions"
-    rb"|rabbitmqadmin[^\n]{0,200}?import|rabbitmq_user\"? *[\"{]|rabbitmq_user:\s*\n|rabbitmqClusterReference"
-    rb'|"password_hash"|\bPutUser\b'
+_ADDS_USERS: Final = (
+    r"ctl\b[^\n]{0,200}?add_user|declare\W+user|users\W+declare|api/(?:users/|definitions)|import_definitions"
+    r"|rabbitmqadmin[^\n]{0,200}?import|rabbitmq_user\"? *[\"{]|rabbitmq_user:\s*\n|rabbitmqClusterReference"
+    r'|"password_hash"|\bPutUser\b'
 )
+#: The file must also name the product or its management port, anywhere.
+_ADDS_RABBITMQ_USERS: Final = rf"\A(?=(?is:.*?(?:15672|rabbit)))(?s:.*?)(?:{_ADDS_USERS})"
 
 
 def may_add_users(container: Container, context: ReaderContext) -> bool:
@@ -46,7 +49,6 @@ def _mentions_new_users(top: str, access: Access) -> bool:
     for file in files_below(top, _SEARCHED.fullmatch, access.excludes):
         # Discovery reports an unreadable input.
         with contextlib.suppress(OSError):
-            data = access.read(file)
-            if (b"15672" in data or b"rabbit" in data.lower()) and _ADDS_USERS.search(data):
+            if read_if_matching(_ADDS_RABBITMQ_USERS, file, access):
                 return True
     return False
