@@ -10,6 +10,7 @@ from functools import reduce
 from momlint.base.access import Refused
 from momlint.base.components import connected
 from momlint.base.phrasing import listed, phrase
+from momlint.base.read_cache import Parsed, real_path
 from momlint.inputs.deployment import parts_of
 from momlint.inputs.discovery.discover import discover
 from momlint.inputs.environment import described_together
@@ -22,6 +23,7 @@ from momlint.topology.load import LoadedTopology, Reject, section_place
 
 _RELATIVE = "the path is relative to this file"
 _MAX_LISTED = 30
+_DEPLOYMENTS: Parsed[list[Deployment]] = Parsed()
 
 
 class _NotFound(Exception):
@@ -111,6 +113,10 @@ def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[
     path = os.path.normpath(path)
     if path == "-":  # A file with this name is not standard input.
         path = os.path.join(os.curdir, path)
+    if workspace.contents and not os.path.lexists(loaded.source.file):
+        # No search finds a draft, so its text must not make the folder count as changed.
+        others = {file: data for file, data in workspace.contents.items() if file != real_path(loaded.source.file)}
+        workspace = workspace._replace(contents=others)
     try:
         return deployments_at(path, workspace, hosts_for_clients(loaded.checked))
     except OSError as error:
@@ -119,12 +125,17 @@ def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[
 
 def deployments_at(path: str, workspace: Workspace, hosts: DeclaredHosts = frozenset()) -> list[Deployment]:
     """Return the deployments in a folder or file, as if it had no manifests. Raise `OSError` if the search fails."""
+    # Each document of a topology file, and each draft of `init`, asks for the same folder.
+    if (known := _DEPLOYMENTS.get((path, hosts), workspace)) is not None:
+        return known
     found = discover(
         [path], workspace.excludes, most=workspace.max_bytes, gitignore=workspace.gitignore, root=workspace.root
     )
     if found.failures and found.kinds:
         raise OSError(found.failures[0])
-    return deployments_to_describe(dict(sorted(found.kinds.items())), workspace, hosts)
+    deployments = deployments_to_describe(dict(sorted(found.kinds.items())), workspace, hosts)
+    _DEPLOYMENTS.put((path, hosts), workspace, deployments)
+    return deployments
 
 
 def _joined_by_hosts(

@@ -11,6 +11,7 @@ from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.interface import Request
 from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.phrasing import fields_of
+from momlint.base.read_cache import caching
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Report
 from momlint.flow.topology import OpenedTopology, topologies_of
@@ -170,5 +171,5 @@ class DraftChecker:
         return (self._header + candidate.text).encode()
 
     def _open(self, candidate: Requirements) -> Opened:
-        with self._run.reading():
+        with caching():
             return open_unit(self._file, self._run.options.workspace({self._file: self._data(candidate)}))

@@ -66,12 +66,13 @@ def requirements(path: str, name: str | None, reading: ReadingOptions) -> None:
     run = topologies.run_of([path], reading)
     if run.failures or path == "-":
         raise UsageError(*(run.failures or ["--requirements needs a folder or file"]))
-    deployments, units = _deployments(run, path, name)
     documents = []
-    for opened in units or topologies.open_all([path], reading):
-        remarks, body = _sections(run, path, opened, deployments)
-        if body:
-            documents.append(_header(run, path, opened, deployments) + remarks + body)
+    with run.reading():
+        deployments, units = _deployments(run, path, name)
+        for opened in units or topologies.open_all([path], reading):
+            remarks, body = _sections(run, path, opened, deployments)
+            if body:
+                documents.append(_header(run, path, opened, deployments) + remarks + body)
     if not documents:
         raise UsageError(f"{path}: found no flow between brokers to require; `momlint inspect` shows the links")
     folder = "the current folder" if _relative(path) is not None else _folder(path)
@@ -82,6 +83,11 @@ def requirements(path: str, name: str | None, reading: ReadingOptions) -> None:
 def from_brokers(name: str | None, reading: ReadingOptions) -> str | None:
     """Return a topology file for the brokers in the current folder, or None if there are none."""
     run = topologies.run_of([os.curdir], reading)
+    with run.reading():
+        return _drafted_file(run, name)
+
+
+def _drafted_file(run: Run, name: str | None) -> str | None:
     deployments, units = _deployments(run, os.curdir, name)
     brokers = [entry for opened in units for entry in census_of(opened) if entry.role is WorkloadRole.BROKER]
     unread = [*map(mask, unchecked_lines(brokers))]
@@ -129,10 +135,9 @@ def _deployments(run: Run, path: str, name: str | None) -> tuple[list[Deployment
     """Return the deployments at `path`, and open those that `name` selects."""
     workspace = run.options.workspace()
     try:
-        with run.reading():
-            deployments = deployments_at(path, workspace)
-            chosen = deployments if name is None else deployments_named(name, deployments)
-            units = [open_unit(deployment, workspace) for deployment in chosen]
+        deployments = deployments_at(path, workspace)
+        chosen = deployments if name is None else deployments_named(name, deployments)
+        units = [open_unit(deployment, workspace) for deployment in chosen]
     except OSError as error:
         raise UsageError(f"{error.filename or path}: {reason(error)}") from error
     if deployments and not chosen:
@@ -188,8 +193,7 @@ def _is_alone_in_its_file(run: Run, deployment: Deployment) -> bool:
     """Return whether the main file of a deployment gives that whole deployment, and no other."""
     if not deployment.packages:
         return False
-    with run.reading():
-        in_file = deployments_at(deployment.packages[0].file, run.options.workspace())
+    in_file = deployments_at(deployment.packages[0].file, run.options.workspace())
     return [set(other.files) for other in in_file] == [set(deployment.files)]
 
 
