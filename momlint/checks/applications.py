@@ -22,7 +22,14 @@ from momlint.checks.hops.remote import Remotes
 from momlint.checks.hops.starting import start_of
 from momlint.checks.misspelt_names import with_near_misses
 from momlint.findings import Problem, Related
-from momlint.network.applications import Account, Application, ApplicationUse, ClientSession, SessionRefusal
+from momlint.network.applications import (
+    Account,
+    Application,
+    ApplicationUse,
+    ClientSession,
+    SessionRefusal,
+    SettingsFault,
+)
 from momlint.network.broker import Broker
 from momlint.network.clusters import location_of
 from momlint.network.network import Network
@@ -111,6 +118,8 @@ class _Judge:
         hop = ClientHop(application.name, location_of(owner, session.at), is_observer=application.is_observer)
         ports, attempts = self._connect(application, session)
         outcomes = min((attempt.outcomes for attempt in attempts), key=_worst_rank, default=_OF_HIDDEN_ADDRESS)
+        outcomes = [_unusable(owner, session.fault)] if session.fault else outcomes
+        self._report_refusing_members(application, attempts)
         hop = hop._replace(conditions=tuple(self._conditions(application, outcomes)), protocol=session.protocol)
         login_locations = (connection.login_at for connection in session.connections)
         if login_at := next((at for at in login_locations if at is not None), None):
@@ -121,7 +130,11 @@ class _Judge:
         account, *others = accounts.values() or [Account("")]
         self.declared.update(((account.node, kind), names) for kind, names in account.declared.items())
         if account.refusal is not None:
-            hop = self._refuse_login(hop, account.refusal, account)
+            doubt = session.virtual_host_doubt or session.login_doubt or account.refusal.doubt
+            hop = self._refuse_login(hop, account.refusal._replace(doubt=doubt), account)
+        if session.transactional_id is not None:
+            hop = hop._replace(transactional_id=self._name(application, session.transactional_id, account))
+        hop = hop._replace(routing_keys=_routing_keys(owner, session, account))
         names = tuple(self._name(application, use, account) for use in session.uses)
         hop = self._with_account(hop._replace(names=names, options=session.options), session, account)
         if other_nodes := tuple(dict.fromkeys(other.node for other in others if other.node != account.node)):
@@ -132,6 +145,26 @@ class _Judge:
         cluster = self._cluster_at.get(account.node)
         members = () if cluster is None else dialled_members(attempts, cluster)
         return hop._replace(has_fixed_addresses=are_fixed(attempts), members=members)
+
+    def _report_refusing_members(self, application: Application, attempts: Sequence[Attempt]) -> None:
+        """Warn of a member that refuses a login which another member of its cluster accepts."""
+        peers = self._network.peers
+        clusters = [
+            self._cluster_at.get(peers.name_of(attempt.remote.broker)) if attempt.remote.broker else None
+            for attempt in attempts
+        ]
+        accepting = {
+            cluster.name for cluster, attempt in zip(clusters, attempts, strict=True) if cluster and attempt.may_work
+        }
+        for cluster, attempt in zip(clusters, attempts, strict=True):
+            for outcome in attempt.outcomes:
+                if cluster and cluster.name in accepting and outcome.condition is Condition.LOGIN and outcome.problem:
+                    self._report(application, graded(outcome.problem, "the client never needs that member"))
+                    return
+
+    def _report(self, application: Application, problem: Problem) -> None:
+        message = phrase("client-refused", client=application.name, why=problem.message)
+        self.problems.append(replace(problem, message=message, data={**problem.data, "client": application.name}))
 
     def _with_account(self, hop: ClientHop, session: ClientSession, account: Account) -> ClientHop:
         queues = self._network.peers.manifest.client_queues.get(hop.client, ())
@@ -188,7 +221,9 @@ class _Judge:
     def _refuse_login(self, hop: ClientHop, refusal: SessionRefusal, account: Account) -> ClientHop:
         """Return the hop with a broken login. Report that, unless the connection fails earlier."""
         if all(condition.standing is not Standing.BROKEN for condition in hop.conditions):
-            self.problems.append(graded(_login_problem(hop, refusal, account), self._doubt_about(account)))
+            self.problems.append(
+                graded(_login_problem(hop, refusal, account), self._doubt_about(account), refusal.doubt)
+            )
         broken = ClientCondition(Condition.LOGIN, Standing.BROKEN, refusal.why, account.grants_at or hop.location)
         others = (condition for condition in hop.conditions if condition.condition is not Condition.LOGIN)
         return hop._replace(conditions=(*others, broken))
@@ -206,9 +241,12 @@ class _Judge:
         attempts = []
         ports: dict[Broker, int | None] = {}
         owner = application.owner
+        moves_messages = bool(session.routing_keys) or application.name in self._network.peers.manifest.client_queues
+        needs_messages = session.is_bound or (moves_messages and len(application.sessions) == 1)
         remotes = [self._remotes.of(owner, entry.address)._replace(party="client") for entry in session.connections]
         for connection, remote in zip(session.connections, remotes, strict=True):
-            outcomes = judge_client(owner, session.protocol, connection, remote)
+            outcomes = judge_client(owner, session.protocol, connection, remote, needs_messages=needs_messages)
+            outcomes = [_with_login_doubt(outcome, session.login_doubt) for outcome in outcomes]
             outcomes = with_advertised(outcomes, owner, connection, remote, self._remotes)
             attempts.append([blaming_port(outcome, owner, connection) for outcome in outcomes])
             if remote.broker is not None and session.protocol in remote.broker.family.client_protocols:
@@ -229,10 +267,8 @@ class _Judge:
         for outcome in outcomes:
             if outcome.condition in _OF_CONNECTIONS:
                 yield _condition(outcome)
-            if (problem := outcome.problem) is not None:
-                message = phrase("client-refused", client=application.name, why=problem.message)
-                data = {**problem.data, "client": application.name}
-                self.problems.append(replace(problem, message=message, data=data))
+            if outcome.problem is not None:
+                self._report(application, outcome.problem)
 
     def _name(self, application: Application, use: ApplicationUse, account: Account) -> ClientName:
         """Return a name that an application uses, with its declaration and rights.
@@ -247,7 +283,10 @@ class _Judge:
             name = name._replace(inlet=account.inlet(use.name))
         if account.is_missing is not None and account.is_missing(use, application.is_observer):
             problem = _undeclared_problem(application, name, account)
-            self.problems.append(graded(problem, f"something outside these files declares the {name.kind}"))
+            doubt = f"something outside these files declares the {name.kind}"
+            if account.has_all_declarers and not application.is_observer:
+                doubt = self._doubt_about_right(name, account)
+            self.problems.append(graded(problem, doubt))
             return name._replace(is_missing=True)
         if account.right is None or application.is_observer:  # Watching a name needs no right to read or write it.
             return name
@@ -264,6 +303,32 @@ class _Judge:
 def _condition(outcome: ConditionOutcome) -> ClientCondition:
     condition, standing, reason = outcome.condition, outcome.standing, outcome.reason
     return ClientCondition(condition, standing, reason, outcome.location, outcome.problem, outcome.unshown)
+
+
+def _unusable(owner: Broker, fault: SettingsFault) -> ConditionOutcome:
+    problem = Problem("MOM808", fault.at.span, fault.why, fault.advice, file=owner.file_of(fault.at))
+    return ConditionOutcome(
+        Condition.CONNECT, Standing.BROKEN, fault.why, owner, fault.at, graded(problem, fault.doubt)
+    )
+
+
+def _with_login_doubt(outcome: ConditionOutcome, doubt: str) -> ConditionOutcome:
+    if outcome.condition is not Condition.LOGIN or outcome.problem is None:
+        return outcome
+    return outcome._replace(problem=doubted(outcome.problem, doubt))
+
+
+def _routing_keys(owner: Broker, session: ClientSession, account: Account) -> tuple[ClientName, ...]:
+    """Return the routing keys of a session, or none unless the bindings of one exchange decide on all of them."""
+    exchanges = {use.name for use in session.uses if use.kind == "exchange"}
+    exchange = exchanges.pop() if len(exchanges) == 1 else None
+    keys = []
+    for use in session.routing_keys:
+        is_routed = account.is_routed(exchange, use.name) if account.is_routed and exchange and use.name else None
+        if is_routed is None:
+            return ()
+        keys.append(ClientName(use.kind, use.name, location_of(owner, use.at), use.direction, is_missing=not is_routed))
+    return tuple(keys)
 
 
 def _is_alternative(other: ClientHop, refused: ClientHop) -> bool:

@@ -103,6 +103,7 @@ class Service(Placement):
     secrets: Sequence[str] = ()
     #: The variables that Kubernetes sets for the Services of a namespace. They do not show that it uses a broker.
     injected: Sequence[str] = ()
+    has_service_links: bool = False
     #: Whether its reader has found that it neither runs nor configures a broker that momlint reads.
     is_application: bool = False
     #: Set for a broker in Kubernetes.

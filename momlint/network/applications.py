@@ -29,6 +29,15 @@ class ApplicationUse(NamedTuple):
     direction: Direction = ""
 
 
+class SettingsFault(NamedTuple):
+    """Why an application cannot use one of its own files or values. `why` is a phrase."""
+
+    at: At
+    why: str
+    advice: str
+    doubt: str
+
+
 class ClientSession(NamedTuple):
     """What an application does at one broker. `at` locates its address, or else the setting that implies the broker."""
 
@@ -55,6 +64,14 @@ class ClientSession(NamedTuple):
     doubt: str = ""
     #: Whether its address is no default, and a known precedence shows that nothing overrides it.
     is_final: bool = False
+    #: Whether a framework gives the address to a client of `protocol`, so that it serves no other purpose.
+    is_bound: bool = False
+    #: Like `doubt`, for a user, password or virtual host that is only the framework's default.
+    login_doubt: str = ""
+    virtual_host_doubt: str = ""
+    fault: SettingsFault | None = None
+    routing_keys: tuple[ApplicationUse, ...] = ()
+    transactional_id: ApplicationUse | None = None
 
 
 class Application(NamedTuple):
@@ -84,6 +101,7 @@ class SessionRefusal(NamedTuple):
 
     why: str
     advice: str
+    doubt: str = ""
 
 
 class Account(NamedTuple):
@@ -106,6 +124,10 @@ class Account(NamedTuple):
     declared: Mapping[NameKind, Mapping[str, Location]] = {}
     #: Returns whether an undeclared name certainly never exists. Its second argument is `Application.is_observer`.
     is_missing: Callable[[ApplicationUse, bool], bool] | None = None
+    #: Whether the files show every user who could declare a name.
+    has_all_declarers: bool = False
+    #: Returns whether a binding of an exchange matches a key, or None if the key does not decide that.
+    is_routed: Callable[[str, str], bool | None] | None = None
     #: The user's rights to read and to write, each with its own line. Share the tuple between the user's sessions.
     grants: tuple[ClientGrant, ...] = ()
     #: Returns the topics that enter a queue, or None if they are unknown.

@@ -14,8 +14,8 @@ from momlint.source.inlets import Inlet
 from momlint.source.stores import Location
 from momlint.verdict import Condition, Standing, Unshown
 
-NameKind: TypeAlias = Literal["topic", "group", "queue", "exchange"]
-ClientProtocol: TypeAlias = Literal["kafka", "amqp", "mqtt", "nats"]
+NameKind: TypeAlias = Literal["topic", "group", "queue", "exchange", "routing key", "transactional id"]
+ClientProtocol: TypeAlias = Literal["kafka", "amqp", "mqtt", "nats", "openwire"]
 Direction: TypeAlias = Literal["reads", "writes", ""]
 #: Pairs of a filter and whether it denies. The first match applies, and a topic without a match is denied.
 Filters: TypeAlias = tuple[tuple[str, bool], ...]
@@ -25,6 +25,7 @@ CLIENT_SERVICES: Final[dict[ClientProtocol, str]] = {
     "amqp": "amqp091",
     "mqtt": "mqtt",
     "nats": "nats",
+    "openwire": "openwire",
 }
 
 
@@ -38,6 +39,8 @@ class NearbyBroker(NamedTuple):
     other_ports: tuple[int, ...] = ()
     #: Whether no other program has its host names.
     is_alone: bool = True
+    #: The Kubernetes Services with a cluster IP that lead to it.
+    services: tuple[str, ...] = ()
 
 
 class Surroundings(NamedTuple):
@@ -148,6 +151,9 @@ class ClientHop(NamedTuple):
     mount: str = ""
     #: Whether the brokers that run `node` start.
     start: ClientCondition | None = None
+    #: The keys with which it may publish to its only exchange, if that routes by key. An unbound key `is_missing`.
+    routing_keys: tuple[ClientName, ...] = ()
+    transactional_id: ClientName | None = None
 
     @property
     def is_reached(self) -> bool:

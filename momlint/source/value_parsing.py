@@ -42,12 +42,14 @@ def parse(
     return [value for value in values if isinstance(value, Table)]
 
 
-def parse_values(source: PackagingFile, convert: Callable[[Scalar, Value], Value] | None = None) -> list[Value]:
-    """Like `parse`, but allow any top level. The last value of a repeated key counts.
+def parse_values(
+    source: PackagingFile, convert: Callable[[Scalar, Value], Value] | None = None, *, unique_keys: bool = False
+) -> list[Value]:
+    """Like `parse`, but allow any top level.
 
     With `convert`, replace each value that has a local tag with ``convert(tag, value)``.
     """
-    parser = _Parser(source, 0, None, unique_keys=False, max_values=MAX_VALUES)
+    parser = _Parser(source, 0, None, unique_keys=unique_keys, max_values=MAX_VALUES)
     parser.convert = convert
     return parser.documents(only_mappings=False)
 

@@ -146,6 +146,7 @@ class Invalid(Exception):
 
     def __init__(self, at: Scalar, why: str) -> None:
         super().__init__(why)
+        self.at, self.why = at, why
         self.problem = at.problem(
             phrase("file-not-read", why=why), "correct the file, or exclude it if it does not start a broker"
         )

@@ -321,6 +321,32 @@ kinds:
       east.bootstrap.servers = east.example:9092
       west.bootstrap.servers = west.example:9092
       east->west.enabled = true
+  invalid-client-setting:
+    title: A client cannot use one of its own settings
+    severity: error
+    why: >-
+      A settings file does not load, or an address is malformed. The application stops before it dials its broker.
+    remedy: >-
+      Correct the syntax. In a properties file, quotes and a comment after a value are part of that value.
+    file: compose.yaml
+    bad: |
+      services:
+        rabbit:
+          image: rabbitmq:4.1
+        orders:
+          image: example/orders
+          environment:
+            SPRING_RABBITMQ_HOST: rabbit
+            SPRING_RABBITMQ_PORT: 5672/tcp
+    good: |
+      services:
+        rabbit:
+          image: rabbitmq:4.1
+        orders:
+          image: example/orders
+          environment:
+            SPRING_RABBITMQ_HOST: rabbit
+            SPRING_RABBITMQ_PORT: 5672
   unmanaged-resource:
     title: No operator applies a Kubernetes resource
     severity: error

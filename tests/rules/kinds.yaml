@@ -24,6 +24,7 @@ MOM808:
   - blocked-connection
   - broken-stream-source
   - incompatible-connection
+  - invalid-client-setting
   - missing-link-file
   - missing-plugin
   - refused-access

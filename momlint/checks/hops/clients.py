@@ -44,22 +44,30 @@ _WORDING: Final = {
     ),
 }
 #: The services that a URL's scheme may stand for, and those that a host without a scheme may also use.
-_VERSIONS: Final = {"amqp": ("amqp091", "amqp10")}
+_VERSIONS: Final = {"amqp": ("amqp091", "amqp10"), "openwire": ("openwire", "core", "stomp", "mqtt", "amqp10")}
 _TRANSPORTS: Final = {"mqtt": ("mqtt-websockets", "mqtt-websocket"), "nats": ("nats-websocket",)}
 #: The usual ports for management, metrics, MQTT, STOMP and streams. The host of an AMQP broker may be meant for them.
 _BESIDE_AMQP: Final = frozenset((1883, 5551, 5552, 8883, 15671, 15672, 15674, 15675, 15676, 15692, 61613, 61614))
+_OTHER_INTERFACES: Final = {"amqp": _BESIDE_AMQP, "openwire": frozenset((1099, 8161, 8162, 9404, 61614))}
+_MANAGEMENT: Final = frozenset((8161, 8162, 15671, 15672))
 
 
-def judge_client(owner: Broker, protocol: str, connection: Connection, remote: Remote) -> list[ConditionOutcome]:
-    """Check whether an application connects and logs in. The outcomes are in that order, with at most one problem."""
+def judge_client(
+    owner: Broker, protocol: str, connection: Connection, remote: Remote, *, needs_messages: bool = False
+) -> list[ConditionOutcome]:
+    """Check whether an application connects and logs in. The outcomes are in that order, with at most one problem.
+
+    Unless it `needs_messages` from this address, a host without a scheme may be meant for the management API.
+    """
     address = connection.address
     has_scheme = address is not None and "://" in address.text
-    is_beside_amqp = protocol == "amqp" and address is not None and not has_scheme and address.port in _BESIDE_AMQP
+    other_ports = _OTHER_INTERFACES.get(protocol, frozenset()) - (_MANAGEMENT if needs_messages else frozenset())
+    is_other_interface = address is not None and not has_scheme and address.port in other_ports
     path = remote.resolution.path
     is_cut_off = path is not None and path.is_open is False and not connection.service
-    if (remote.broker is None or is_cut_off) and not is_beside_amqp:
+    if (remote.broker is None or is_cut_off) and not is_other_interface:
         return unreachable_outcomes(owner, connection, remote)
-    if remote.broker is None or is_beside_amqp or not connection.service:
+    if remote.broker is None or is_other_interface or not connection.service:
         return [_assumed(condition, "the address is for another interface of the broker") for condition in _CONDITIONS]
     services = _VERSIONS.get(protocol, (protocol,)) + (() if has_scheme else _TRANSPORTS.get(protocol, ()))
     sole = _sole_listener(remote.broker, services) if remote.port is None else remote.listener

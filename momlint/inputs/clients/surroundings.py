@@ -12,6 +12,7 @@ from momlint.base.loading import lazy_pattern
 from momlint.formats.compose.build_index import module_files
 from momlint.formats.filesystem import ContainerFiles, root_of
 from momlint.formats.model import Project
+from momlint.formats.reachability import Creator
 from momlint.inputs.addresses.endpoints import BrokerEndpoint
 from momlint.source.clients import CLIENT_SERVICES, NearbyBroker, Surroundings
 
@@ -25,7 +26,6 @@ class Neighbourhoods:
     def __init__(self, brokers: Sequence[BrokerEndpoint]) -> None:
         self._at: dict[str, list[BrokerEndpoint]] = defaultdict(list)
         for broker in brokers:
-            # A bare address of ActiveMQ is for OpenWire, so it does not show a client of another protocol.
             own_protocol = next(iter(broker.broker.family.client_protocols), "")
             if own_protocol in CLIENT_SERVICES and not broker.broker.shares_nodes:
                 for place in (broker.slot, *broker.folders):
@@ -62,6 +62,9 @@ def _nearby(endpoint: BrokerEndpoint) -> NearbyBroker:
         forwarded = {port: target for targets in placement.ports.values() for port, target in targets.items()}
         ports |= {port: ports[target] for port, target in forwarded.items() if target is not None and target in ports}
         other_ports.update(forwarded, placement.published.values())
+    services = {host for host in placement.ports if "." not in host} if placement else set()
+    if not services and service and service.pod and service.pod.creator is not Creator.WORKLOAD:
+        services.add(service.container.service.value)  # An operator names the Service for clients after its resource.
     is_alone = False
     if service:
         container = service.container
@@ -77,4 +80,5 @@ def _nearby(endpoint: BrokerEndpoint) -> NearbyBroker:
         ports=tuple(sorted(ports.items())),
         other_ports=tuple(sorted(other_ports)),
         is_alone=is_alone,
+        services=tuple(sorted(services)),
     )

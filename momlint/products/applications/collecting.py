@@ -11,6 +11,7 @@ from typing import Final
 from momlint.base.loading import lazy_pattern
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Service
+from momlint.products.applications.grammar import with_checked_values
 from momlint.products.applications.keys import read_key
 from momlint.products.applications.settings import (
     COMMAND,
@@ -54,12 +55,13 @@ def settings_of(service: Service, variables: Mapping[str, str], surroundings: Su
     settings = [part for setting in (*of_framework.settings, *settings) for part in _parts(setting)]
     if not launch.is_complete:
         settings = [_without_file_password(setting) for setting in settings]
-    return ContainerSettings(_enabled(settings), (*of_framework.files, *of_files.files))
+    files, refused = (*of_framework.files, *of_files.files), (*of_framework.refused, *of_files.refused)
+    return with_checked_values(ContainerSettings(_enabled(settings), files, refused))
 
 
 def _launch_of(service: Service, variables: Mapping[str, str]) -> Launch:
     container = service.container
-    options = [value for name, value in container.environment.items() if name.endswith(_JVM_OPTIONS)]
+    options = {name: value for name, value in container.environment.items() if name.endswith(_JVM_OPTIONS)}
     command = [*container.entrypoint, *container.command]
     if not options and not command:
         return Launch(service, {}, {}, variables)

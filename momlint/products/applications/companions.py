@@ -16,7 +16,7 @@ from momlint.network.hop_facts import ANY_MECHANISM
 from momlint.network.users import UNKNOWN_CREDENTIALS, Credentials
 from momlint.products.applications.endpoints import AddressSetting, ServerAddress
 from momlint.products.applications.keys import connection_name, directions_in, is_beside
-from momlint.products.applications.settings import COMMAND, ClientSetting
+from momlint.products.applications.settings import COMMAND, Binding, ClientSetting
 from momlint.source.clients import ClientProtocol, Direction
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
@@ -62,6 +62,10 @@ class ClientConnection(NamedTuple):
     #: These are as in the `ClientSetting` of its address.
     doubt: str = ""
     is_final: bool = False
+    #: These are as in `ClientSession`.
+    is_bound: bool = False
+    login_doubt: str = ""
+    virtual_host_doubt: str = ""
 
 
 class Companions:
@@ -104,6 +108,9 @@ class Companions:
             mechanism=_mechanism(beside) if endpoint.protocol == "kafka" else None,
             doubt=endpoint.setting.doubt,
             is_final=endpoint.setting.is_final,
+            is_bound=endpoint.setting.binding is Binding.BOUND,
+            login_doubt=_doubt_about_defaults([*beside["user"], *beside["password"]]),
+            virtual_host_doubt=_doubt_about_defaults(beside["virtual_host"]),
         )
 
     def _beside(self, endpoint: AddressSetting) -> dict[str, list[ClientSetting]]:
@@ -121,6 +128,11 @@ class Companions:
             deployed = [setting for setting in settings if not setting.is_built_in]
             beside[role] = _of_direction(deployed or settings, directions_in(address.key))
         return beside
+
+
+def _doubt_about_defaults(settings: Sequence[ClientSetting]) -> str:
+    defaults = (setting for setting in settings if setting.binding is Binding.DEFAULT)
+    return next((f"its code replaces the default of `{setting.name}`" for setting in defaults), "")
 
 
 def _are_top_level(setting: ClientSetting, address: ClientSetting) -> bool:

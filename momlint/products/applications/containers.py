@@ -14,7 +14,7 @@ from momlint.products.applications.companions import ClientConnection, Companion
 from momlint.products.applications.endpoints import AddressSetting, endpoint_of
 from momlint.products.applications.names import UsedName, names_in
 from momlint.products.applications.options import StatedOption, client_id_in, options_in, transaction_in
-from momlint.products.applications.settings import ClientSetting
+from momlint.products.applications.settings import Binding, ClientSetting
 from momlint.source.clients import ClientProtocol, NearbyBroker
 from momlint.source.origin import Sourced
 
@@ -32,7 +32,7 @@ class BrokerUsage(NamedTuple):
     implies_broker: bool = False
     options: Sequence[StatedOption] = ()
     client_id: Sourced | None = None
-    transaction: Sourced | None = None
+    transaction: ClientSetting | None = None
 
 
 def usages_of(
@@ -95,7 +95,30 @@ def _endpoints(
             unmarked = unmarked_endpoints(settings, protocol, brokers, hosts)
             endpoints += [endpoint for endpoint in unmarked if marked is None or _rank(endpoint) < marked]
     best = {endpoint.protocol: _rank(endpoint) for endpoint in sorted(endpoints, key=_rank, reverse=True)}
-    return [endpoint for endpoint in endpoints if _rank(endpoint) == best[endpoint.protocol]]
+    chosen = [endpoint for endpoint in endpoints if _rank(endpoint) == best[endpoint.protocol]]
+    for endpoint in endpoints:
+        if _rank(endpoint) != best[endpoint.protocol] and endpoint.servers:
+            chosen = _with_bound(chosen, endpoint)
+    return chosen
+
+
+def _with_bound(chosen: list[AddressSetting], outranked: AddressSetting) -> list[AddressSetting]:
+    """Restore an address from the source, if the framework uses it in spite of what the deployment sets."""
+    setting = outranked.setting
+    rivals = [endpoint for endpoint in chosen if endpoint.protocol == outranked.protocol]
+    others = [endpoint for endpoint in chosen if endpoint.protocol != outranked.protocol]
+    if any(_hosts(rival) == _hosts(outranked) for rival in rivals):
+        return chosen
+    are_stray = all(rival.setting.binding is Binding.STRAY for rival in rivals)
+    if setting.binding is Binding.SPECIFIC or (are_stray and setting.binding in (Binding.BOUND, Binding.DECLARED)):
+        doubt = setting.doubt or f"its code reads only `{rivals[0].setting.name}`"
+        restored = outranked._replace(setting=setting._replace(doubt=doubt, is_final=True))
+        return [*others, restored] if are_stray and all(map(is_loopback, _hosts(outranked))) else [*chosen, restored]
+    return chosen
+
+
+def _hosts(endpoint: AddressSetting) -> set[str]:
+    return {server.address.host for server in endpoint.servers}
 
 
 def _rank(endpoint: AddressSetting) -> tuple[bool, bool, bool]:

@@ -7,6 +7,7 @@ from typing import Final
 from urllib.parse import unquote
 
 from momlint.base.hosts import ANY_HOST
+from momlint.base.loading import lazy_pattern
 from momlint.base.records import NamedTuple
 from momlint.network.addresses import Address, read_address
 from momlint.network.locations import TOP
@@ -20,6 +21,10 @@ _URL: Final = re.compile(r"(?s)([A-Za-z][\w+]*)://(.*)")
 _NEXT_URL: Final = re.compile(r"""["']?[,; ] ?["']?(?=[A-Za-z][\w+]*://)""")
 #: A host with an optional port, such as ``rabbit``, ``rabbit:5672`` or ``[::1]:5672``.
 _HOST_AND_PORT: Final = re.compile(r"(?:[A-Za-z_0-9][\w.-]*|\[[0-9A-Fa-f:]+\])(?::[0-9]{1,5})?")
+#: Kafka's clients ignore the scheme of a bootstrap server.
+_ANY_SCHEME: Final = lazy_pattern(r"\b\w+://(?=[^,/]+:[0-9]+(?:,|$))")
+#: ActiveMQ's ``failover:(tcp://a,tcp://b)?options``, or the same list of Artemis without the prefix.
+_FAILOVER: Final = lazy_pattern(r"(?:failover:(?://)?)?\((.*)\)(?:\?.*)?|failover:(?://)?(.*)")
 _NO_HOST: Final = re.compile(r"true|false|yes|no|on|off|none|null|[0-9]+")
 
 
@@ -58,6 +63,8 @@ def endpoint_of(setting: ClientSetting) -> AddressSetting | None:
             return None
         protocol = "kafka"
     servers = read_servers(text, protocol)
+    if servers is None and key.role == "bootstrap":
+        servers = read_servers(_ANY_SCHEME.sub("", text), protocol)
     if servers is None:
         return None
     if key.role not in ("bootstrap", "host") and not all(server.is_url or server.address.port for server in servers):
@@ -77,6 +84,8 @@ def read_servers(text: str, protocol: ClientProtocol | None) -> tuple[ServerAddr
     table = key_table()
     if text.startswith("[") and text.endswith("]") and not text.startswith(("[[", "[:")):
         text = text[1:-1].strip("\"' ")
+    if protocol == "openwire" and (failover := _FAILOVER.fullmatch(text)):
+        text = failover[1] or failover[2] or ""
     servers: list[ServerAddress] = []
     for item in _NEXT_URL.split(text):
         url = _URL.fullmatch(item)

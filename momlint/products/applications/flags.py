@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import Final, NamedTuple
 
@@ -18,6 +18,7 @@ _FLAG: Final = lazy_pattern(r"(?s)--?([A-Za-z][\w.:-]{0,300})(?:=(.*))?")
 _SYSTEM_PROPERTY: Final = re.compile(r"(?s)-D([\w.%-]{1,300})=(.*)")
 #: The argument of a flag such as ``--property`` or ``-X``.
 _DOTTED_SETTING: Final = re.compile(r"(?s)([a-z]+(?:\.[\w-]+)+)=(.*)")
+_READ_BY_JAVA: Final = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
 _SHELL_FLAG: Final = re.compile(r"-[a-z]{0,3}c[a-z]{0,2}")
 #: A script with one of these may change or skip its last command.
 _CONTROL_FLOW: Final = re.compile(r"\b(?:if|case|export|source)\s|<<|\|\||(?:^|\s)(?:#|\. |[A-Z_]+=)")
@@ -30,10 +31,19 @@ class Flags(NamedTuple):
     system_properties: dict[str, Sourced]
 
 
-def read_flags(command: Sequence[Sourced], jvm_options: Sequence[Sourced]) -> Flags:
+def read_flags(command: Sequence[Sourced], variables: Mapping[str, Sourced]) -> Flags:
     """Read a command, and variables such as ``JAVA_OPTS``. A repeated flag gives a list with commas."""
     flags = Flags({}, {})
-    with_properties = (word for word in (*jvm_options, *command) if "-D" in word.value)
+    jvm_options, jvm_words = [*variables.values()], command
+    if command and posixpath.basename(command[0].value) == "java":
+        # No script passes on a variable such as `JAVA_OPTS`, and the words after the jar belong to the application.
+        words = [word.value for word in command]
+        expanded = re.findall(r"\$[{(]?(\w+)", " ".join(words))
+        jvm_options = [value for name, value in variables.items() if name in (*_READ_BY_JAVA, *expanded)]
+        if "-jar" in words:
+            operands = (index for index in range(words.index("-jar"), len(words)) if words[index].endswith(".jar"))
+            jvm_words = command[: next(operands, None)]
+    with_properties = (word for word in (*jvm_options, *jvm_words) if "-D" in word.value)
     for word in with_properties:
         for part in _split(word):
             if match := _SYSTEM_PROPERTY.fullmatch(part.value):

@@ -32,6 +32,8 @@ class SettingKey(NamedTuple):
     details: tuple[str, ...]
     #: Whether the value is only a part of a name, or a pattern.
     is_partial: bool = False
+    #: The direction that a framework gives the name, whichever words the key has.
+    direction: Direction = ""
 
     @property
     def flat(self) -> str:
@@ -56,6 +58,9 @@ def read_key(name: str) -> SettingKey:
     """Classify a variable's name, or the keys that lead to a value, joined by dots."""
     table = key_table()
     words = words_of(name)
+    for pattern, (role, direction) in table.name_keys.items():
+        if len(words) > 3 and pattern.startswith(words[0]) and re.fullmatch(pattern, ".".join(words)):
+            return SettingKey(words, role, words[:-1], table.markers.get(words[1]), (), direction=direction)
     is_partial = bool(words) and words[-1] in table.words["partial"]
     role, scope = _ending(words)
     if is_partial and not role:
@@ -89,7 +94,7 @@ def directions_in(key: SettingKey) -> frozenset[Direction]:
 def is_beside(key: SettingKey, address: SettingKey, protocol: ClientProtocol) -> bool:
     """Return whether a key with the `connection_name` of an address key belongs to that address."""
     if key.protocol is not None:
-        return key.protocol == protocol
+        return key.protocol in (protocol, address.protocol)
     # `APP_PORT` is not the port of `APP_MQTT_HOST`, but `broker.user` is the user of `broker.url`.
     return bool(address.scope) and key.scope[: len(address.scope)] == address.scope
 

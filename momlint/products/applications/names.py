@@ -49,7 +49,7 @@ def names_in(
     names: dict[tuple[object, ...], UsedName] = {}
     for setting in name_settings:
         kind = kinds[setting.key.role]
-        direction = "reads" if kind == "group" else _direction(setting.key)
+        direction = "reads" if kind == "group" else setting.key.direction or _direction(setting.key)
         listed: Iterable[str | None] = [None] if kind in partial else split_names(setting.text, protocol)
         for name in listed:
             names.setdefault((kind, name or setting.value, direction), UsedName(kind, name, setting.value, direction))

@@ -104,7 +104,7 @@ def client_id_in(settings: Sequence[ClientSetting], protocol: ClientProtocol) ->
     return stated[0].value if text[-1].isalnum() and {*"{$%"}.isdisjoint(text) else None
 
 
-def transaction_in(settings: Sequence[ClientSetting], protocol: ClientProtocol) -> Sourced | None:
+def transaction_in(settings: Sequence[ClientSetting], protocol: ClientProtocol) -> ClientSetting | None:
     """Return the setting that makes a Kafka client write in transactions."""
     if protocol != "kafka":
         return None
@@ -112,7 +112,7 @@ def transaction_in(settings: Sequence[ClientSetting], protocol: ClientProtocol) 
         key = setting.key
         is_id = key.role == "transaction" and (key.protocol == "kafka" or "transactional" in key.words)
         if (is_id and setting.known) or (key.role == "guarantee" and setting.text.lower().startswith("exactly_once")):
-            return setting.value
+            return setting
     return None
 
 

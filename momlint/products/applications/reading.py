@@ -11,14 +11,21 @@ from momlint.base.hosts import server_name
 from momlint.formats.containers import WorkloadKind
 from momlint.formats.model import Project, Scaler, Service
 from momlint.network.addresses import Address
-from momlint.network.applications import Application, ApplicationUse, ClientSession
+from momlint.network.applications import Application, ApplicationUse, ClientSession, SettingsFault
 from momlint.network.hop_facts import Connection
 from momlint.network.protocols import Family
 from momlint.products.applications.collecting import settings_of
 from momlint.products.applications.containers import BrokerUsage, usages_of, without_shared_names
 from momlint.products.applications.options import StatedOption
-from momlint.products.applications.secrets import mark_secrets
-from momlint.products.applications.settings import COMMAND, UNKNOWN, ClientSetting, ContainerSettings, settings_in
+from momlint.products.applications.secrets import mark_logins, mark_secrets
+from momlint.products.applications.settings import (
+    COMMAND,
+    UNKNOWN,
+    ClientSetting,
+    ContainerSettings,
+    RefusedSetting,
+    settings_in,
+)
 from momlint.products.applications.table import key_table
 from momlint.products.builder import BrokerBuilder
 from momlint.source.client_options import ClientOption
@@ -53,7 +60,8 @@ def read_applications(
     ):
         if usages:
             mark_secrets(container_settings.settings, project.origins, [usage.dialling.at for usage in usages])
-            applications.append(_of_container(project, service, usages, container_settings.files))
+            mark_logins([refusal.at for refusal in container_settings.refused], project.origins)
+            applications.append(_of_container(project, service, usages, container_settings))
     for scaler in project.scalers:
         from momlint.products.applications.triggers import usage_of
 
@@ -101,16 +109,31 @@ def _candidates(project: Project, tools: Collection[str]) -> Iterator[Service]:
 
 
 def _of_container(
-    project: Project, service: Service, usages: Sequence[BrokerUsage], files: Sequence[str]
+    project: Project, service: Service, usages: Sequence[BrokerUsage], collected: ContainerSettings
 ) -> Application:
     at = service.container.service
     owner = _owner(project, service.name, at)
     owner.has_own_network = not service.shares_network
     namespace = service.pod.namespace.name if service.pod else ""
-    sessions = tuple(_session(owner, usage, namespace) for usage in usages)
+    sessions = tuple(
+        _session(owner, usage, namespace)._replace(fault=_fault(owner, usage, collected.refused)) for usage in usages
+    )
     place = owner.at(at)
-    consulted = tuple(name for name in files if name not in project.origins)
+    consulted = tuple(name for name in collected.files if name not in project.origins)
     return Application(service.replica_of or service.name, owner.build(FAMILY, ("#",), consulted), place, sessions)
+
+
+def _fault(owner: BrokerBuilder, usage: BrokerUsage, refused: Sequence[RefusedSetting]) -> SettingsFault | None:
+    for refusal in refused:
+        if refusal.protocol in (None, usage.dialling.protocol):
+            return SettingsFault(owner.at(refusal.at), refusal.why, refusal.advice, refusal.doubt)
+    return None
+
+
+def _transactional_id(owner: BrokerBuilder, setting: ClientSetting | None) -> ApplicationUse | None:
+    if setting is None or not setting.key.flat.endswith("transactionalid") or not setting.text[-1:].isalnum():
+        return None
+    return ApplicationUse("transactional id", setting.text, owner.at(setting.value), "writes")
 
 
 def _of_scaler(project: Project, scaler: Scaler, usages: Sequence[BrokerUsage]) -> Application:
@@ -161,13 +184,18 @@ def _session(owner: BrokerBuilder, usage: BrokerUsage, namespace: str) -> Client
         secrets=secrets,
         namespace=namespace,
         virtual_host=dialling.virtual_host,
-        uses=uses,
+        uses=tuple(use for use in uses if use.kind != "routing key"),
+        routing_keys=tuple(use for use in uses if use.kind == "routing key" and use.direction != "reads"),
+        transactional_id=_transactional_id(owner, usage.transaction),
         options=tuple(_option(owner, option) for option in usage.options),
         client_id="" if usage.client_id is None else usage.client_id.value.strip(),
         client_id_at=None if usage.client_id is None else owner.at(usage.client_id),
-        transaction_at=None if usage.transaction is None else owner.at(usage.transaction),
+        transaction_at=None if usage.transaction is None else owner.at(usage.transaction.value),
         doubt=dialling.doubt,
         is_final=dialling.is_final,
+        is_bound=dialling.is_bound,
+        login_doubt=dialling.login_doubt,
+        virtual_host_doubt=dialling.virtual_host_doubt,
     )
 
 

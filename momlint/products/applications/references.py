@@ -16,7 +16,7 @@ _WHOLE_REFERENCE: Final = lazy_pattern(r"\$\{([\w.-]+)(?::[^{}]*)?\}")
 #: A value that Jasypt or Spring Cloud decrypts at start-up, and one that Maven or Gradle replaces in a build.
 _ENCRYPTED: Final = lazy_pattern(r"ENC\(.+\)|\{cipher\}.+")
 _BUILD_PLACEHOLDER: Final = lazy_pattern(r"@[\w.-]+@")
-_NAME: Final = re.compile(r"\$\{?([\w.-]+)")
+REFERENCED_NAME: Final = re.compile(r"\$\{?([\w.-]+)")
 _BARE_REFERENCE: Final = re.compile(r"\$([A-Z_][A-Z0-9_]*)\b")
 
 
@@ -57,7 +57,7 @@ class References(Mapping[str, str]):
             text = _BARE_REFERENCE.sub(r"${\1}", text)
         if "${" not in text:
             return setting
-        sources = [*filter(None, map(self._find, _NAME.findall(text)))]
+        sources = [*filter(None, map(self._find, REFERENCED_NAME.findall(text)))]
         if any(source.document in ("", COMMAND) for source in sources):
             setting = setting._replace(is_built_in=False, is_final=False)
         whole = _WHOLE_REFERENCE.fullmatch(text)

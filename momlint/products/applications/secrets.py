@@ -27,6 +27,13 @@ def mark_secrets(
     _mark_neighbours([setting for setting in settings if setting.document], addresses, origins)
 
 
+def mark_logins(malformed: Sequence[Sourced], origins: Mapping[str, Origin]) -> None:
+    """Mark all that precedes the host in addresses that cannot be parsed."""
+    for address in malformed:
+        if login := address.value.rpartition("@")[0]:
+            _mark(login, address, origins)
+
+
 def _mark_neighbours(
     settings: Sequence[ClientSetting], addresses: Sequence[Sourced], origins: Mapping[str, Origin]
 ) -> None:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from enum import Enum, auto
 from typing import Final
 
 from momlint.base.records import NamedTuple
 from momlint.formats.model import Service
 from momlint.products.applications.keys import SettingKey, read_key
+from momlint.source.clients import ClientProtocol
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import YAML_BOOLEANS
@@ -24,6 +26,32 @@ _MAX_KEY_LENGTH: Final = 300
 _SWITCHES: Final = {**YAML_BOOLEANS, "1": True, "0": False}
 
 
+class Binding(Enum):
+    """What the application's framework does with a setting."""
+
+    UNKNOWN = auto()
+    #: No rule of the framework reads the variable, so only the application's code can.
+    STRAY = auto()
+    #: The application's own file declares the key.
+    DECLARED = auto()
+    #: The framework gives the value to the client.
+    BOUND = auto()
+    #: Likewise, and it wins over a more general key from any source.
+    SPECIFIC = auto()
+    #: No source has the key, and the framework supplies this value.
+    DEFAULT = auto()
+
+
+class RefusedSetting(NamedTuple):
+    """A file or a value that the application cannot use. Without a `protocol`, it stops every connection."""
+
+    at: Sourced
+    why: str
+    advice: str
+    doubt: str = ""
+    protocol: ClientProtocol | None = None
+
+
 class ClientSetting(NamedTuple):
     """A key and its value. `document` names the file or the merged files, and is empty for a variable."""
 
@@ -36,6 +64,9 @@ class ClientSetting(NamedTuple):
     doubt: str = ""
     #: Whether a known precedence shows that nothing overrides the value.
     is_final: bool = False
+    #: The key as it is written.
+    name: str = ""
+    binding: Binding = Binding.UNKNOWN
 
     @property
     def text(self) -> str:
@@ -64,6 +95,7 @@ class ContainerSettings(NamedTuple):
 
     settings: Sequence[ClientSetting] = ()
     files: Sequence[str] = ()
+    refused: Sequence[RefusedSetting] = ()
 
 
 class Launch(NamedTuple):
@@ -102,7 +134,10 @@ def settings_in(values: Mapping[str, Sourced], document: str) -> list[ClientSett
     """Return values as settings. A very long value becomes unknown."""
     return [
         ClientSetting(
-            read_key(name), value if len(value.value) <= _MAX_LENGTH else value._replace(value=UNKNOWN), document
+            read_key(name),
+            value if len(value.value) <= _MAX_LENGTH else value._replace(value=UNKNOWN),
+            document,
+            name=name,
         )
         for name, value in values.items()
         if len(name) <= _MAX_KEY_LENGTH

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from functools import cache
 
 from momlint.base.records import NamedTuple
-from momlint.source.clients import ClientProtocol, NameKind
+from momlint.source.clients import ClientProtocol, Direction, NameKind
 
 
 class Scheme(NamedTuple):
@@ -17,6 +17,22 @@ class Scheme(NamedTuple):
     protocol: ClientProtocol
     port: int | None = None
     tls: bool | None = None
+
+
+class NameKey(NamedTuple):
+    """What the key of a framework shows about the name that it holds."""
+
+    role: str
+    direction: Direction
+
+
+class BoundKey(NamedTuple):
+    """A pattern for keys that a framework reads, and one for the values that it accepts."""
+
+    keys: str
+    pattern: str
+    #: Describes `pattern` after the words "is not".
+    expected: str
 
 
 class KeyTable(NamedTuple):
@@ -33,6 +49,8 @@ class KeyTable(NamedTuple):
     ports: Mapping[int, ClientProtocol]
     other_ports: frozenset[int]
     short_flags: Mapping[str, Mapping[str, str]]
+    name_keys: Mapping[str, NameKey]
+    bound_keys: tuple[BoundKey, ...]
 
 
 @cache
@@ -55,4 +73,6 @@ def key_table() -> KeyTable:
         ports={port: protocol for protocol, ports in data["ports"].items() for port in ports},
         other_ports=frozenset(data["values"]["other_ports"]),
         short_flags={program: tool["keys"] for tool in data["short_flags"] for program in tool["programs"]},
+        name_keys={pattern: NameKey(**fields) for pattern, fields in data["name_keys"].items()},
+        bound_keys=tuple(BoundKey(**fields) for fields in data["bound_keys"]),
     )

@@ -104,7 +104,7 @@ def test_the_addresses_of_other_services_make_no_client(repository):
     ("files", "doubt"),
     [
         ({DEFAULTS: "spring.config.import: 'configserver:http://config'"}, "the repository does not show"),
-        ({DEFAULTS: "a: ["}, "cannot parse"),
+        ({DEFAULTS: "a: [{{ b }}"}, "cannot parse"),
         (compose(build="tickets", environment=DOCKER, env_file="absent.env"), "the repository"),
         (compose(build="tickets", environment={"SPRING_PROFILES_ACTIVE": "docker,${MORE}"}), "another profile"),
         (compose(build="tickets", environment=DOCKER, command="/absent.sh"), "start script"),

@@ -55,6 +55,8 @@ class ClientNames:
         if end.queue or (protocol == "mqtt" and self._relay.topology.syntax in ("amqp", "jms")):
             return NameUse(Naming.NOTHING)
         queues = self._candidates(end, "queue")
+        if protocol == "amqp" and self._candidates(end, "topic"):
+            return self._with_address(filter_at(topic, end), end)
         if queues and all(queue.near_miss for queue in queues) and end.role == "subscribers":
             return NameUse(Naming.NEAR_MISS, queues[:1], queues[0].near_miss)
 
@@ -65,8 +67,31 @@ class ClientNames:
             return self.sets.example(both) is not None
 
         use = self._compared(end, "exchange" if protocol == "amqp" else "topic", filter_at(topic, end), overlaps)
+        if use.naming is Naming.REQUIRED and end.role == "publishers" and end.hop.routing_keys:
+            return self._with_routing_key(topic, end, use, has_queue=bool(queues))
         # A client can reach a queue without the exchanges that it names.
         return NameUse(Naming.NOTHING) if queues and use.naming is Naming.ONLY_OTHERS else use
+
+    def _with_address(self, required: str, end: ClientEnd) -> NameUse:
+        """Compare addresses of AMQP 1.0. Each product has its own forms, such as ``/queues/a`` and ``a::b``."""
+        are_plain = all({*":/"}.isdisjoint(name.name or "") for name in self._candidates(end, "topic"))
+        if not are_plain or has_wildcards(required, self._relay.topology.syntax):
+            return NameUse(Naming.NOTHING)
+        return self._compared(end, "topic", required, lambda name: f".{required}".endswith(f".{name}"))
+
+    def _with_routing_key(self, topic: Topic, end: ClientEnd, use: NameUse, *, has_queue: bool) -> NameUse:
+        """Compare the keys of a publisher that names the required exchange."""
+        exchange, keys = use.names[0].name, end.hop.routing_keys
+        for key in keys:
+            published = whole(self._relay.language.filter(f"{exchange}.{key.name}", "amqp"))
+            if self.sets.example(Constrained((self.required(topic, end), published), ())) is not None:
+                return use
+        meant = topic.filter.removeprefix(f"{exchange}.")
+        for key in keys:
+            if key.is_missing and not has_wildcards(meant, "amqp") and is_slip(key.name or "", meant):
+                return NameUse(Naming.NEAR_MISS, [key], meant)
+        # A client may bind its own queue with the key.
+        return use if has_queue and not any(key.direction for key in keys) else NameUse(Naming.ONLY_OTHERS, keys)
 
     def required(self, topic: Topic, end: ClientEnd) -> Constraint:
         """Return the required topics, as they are called at a client's broker."""

@@ -44,6 +44,9 @@ def obstacles(hop: ClientHop, direction: Direction) -> list[ClientCondition]:
     if direction == "reads" and groups and all(group.standing is Standing.BROKEN for group in groups):
         reason = f"its user may not join the group `{groups[0].name}`"
         broken.append(ClientCondition(Condition.PERMISSION, Standing.BROKEN, reason, groups[0].location))
+    if direction == "writes" and (name := hop.transactional_id) and name.standing is Standing.BROKEN:
+        reason = f"its user may not use the transactional id `{name.name}`"
+        broken.append(ClientCondition(Condition.PERMISSION, Standing.BROKEN, reason, name.location))
     return broken
 
 

@@ -81,6 +81,7 @@ def _container(cluster: KubernetesCluster, pod: Pod, definition: Table) -> Start
     )
     service = Service(pod.name, container, files, volumes=volumes.writable, replica_of=pod.replica_of)
     service.injected = sorted(environment.injected)
+    service.has_service_links = pod.spec.string("enableServiceLinks") != "false"
     if definition is pod.container and not pod.product:
         add_image(cluster.project, service, files, pod.owner.name.with_value(image), cluster.products)
         # A script in the image may use the variable of any Service.

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from typing import Final, TypeAlias
 
 from momlint.base.loading import lazy_pattern
+from momlint.base.phrasing import phrase, reason_of
 from momlint.base.read_cache import once_per_run
 from momlint.products.applications.files.layouts import settings_tree
 from momlint.products.applications.settings import UNKNOWN
@@ -28,6 +29,8 @@ MAX_BYTES: Final = 1_000_000
 SECRET_TAG: Final = "!secret"
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*+"?'
 _JSON_COMMENT: Final = lazy_pattern(rf"({_STRING})|//[^\r\n]*+|/\*(?s:.*?)(?:\*/|\Z)")
+#: A brace or a string. Group 2 matches after the key of a plain value.
+_JSON_STRUCTURE: Final = lazy_pattern(rf"[{{}}]|({_STRING})(\s*+:\s*+(?![{{\[]))?")
 _TRAILING_COMMA: Final = re.compile(rf"({_STRING})|,(?=\s*+[}}\]])")
 #: A value that Maven fills in, such as ``@project.version@``. It is not valid YAML before that.
 _BUILD_PROPERTY: Final = re.compile(r"(?<=[:-] )@[\w.-]++@")
@@ -59,12 +62,48 @@ def documents_in(file: File, syntax: str) -> list[Document]:
         raise UnreadableSettings(file.name) from error
 
 
-def json_document(text: Scalar) -> Document:
+@once_per_run
+def syntax_error(file: File, syntax: str, has_unique_keys: bool) -> Invalid | None:
+    """Return what makes a YAML or JSON file invalid. A limit of momlint does not count."""
+    text, _, is_text = read_text(file.data, file.name, latin1=True)
+    if len(file.data) > MAX_BYTES or not is_text:
+        return None
+    source = PackagingFile(file.name, text, folder_of(file.name))
+    try:
+        if syntax in (".yml", ".yaml"):
+            _yaml(source, unique_keys=has_unique_keys)
+        elif syntax == ".json":
+            json_document(source.whole(), unique_keys=has_unique_keys)
+    except Invalid as error:
+        if reason_of(error.why) in ("not-yaml", "not-json", "key-twice"):
+            return Invalid(error.at._replace(source=source), error.why)
+    return None
+
+
+def json_document(text: Scalar, *, unique_keys: bool = False) -> Document:
     """Flatten JSON that may have comments and trailing commas. May raise `Invalid`."""
     from momlint.source.json_values import parse_json
 
     strict = _TRAILING_COMMA.sub(_blanked, _JSON_COMMENT.sub(_blanked, text.value))
-    return _document(parse_json(text._replace(value=strict))) if strict.strip() else {}
+    document = _document(parse_json(text._replace(value=strict))) if strict.strip() else {}
+    if unique_keys and (repeated := _repeated_key(strict)):
+        raise Invalid(Scalar("", text.source, *repeated.span(1)), phrase("key-twice", key=repeated[1].strip('"')))
+    return document
+
+
+def _repeated_key(text: str) -> re.Match[str] | None:
+    """Return a key that one object of valid JSON gives two plain values, in any case."""
+    objects: list[set[str]] = []
+    for token in _JSON_STRUCTURE.finditer(text):
+        if token[0] == "{":
+            objects.append(set())
+        elif token[0] == "}":
+            del objects[-1:]
+        elif token[2] and objects:
+            if token[1].lower() in objects[-1]:
+                return token
+            objects[-1].add(token[1].lower())
+    return None
 
 
 def _blanked(match: re.Match[str]) -> str:
@@ -92,13 +131,13 @@ def _flattened(value: Value, key: str) -> Iterator[tuple[str, Sourced]]:
                 yield from _flattened(entry, f"{key}.{index}")
 
 
-def _yaml(source: PackagingFile) -> list[Document]:
+def _yaml(source: PackagingFile, *, unique_keys: bool = False) -> list[Document]:
     written = source.text
     # The placeholder has the same length, so the locations stay valid.
     valid = _BUILD_PROPERTY.sub(lambda match: "$".ljust(len(match[0]), "X"), written.text)
     if valid != written.text:
         source = source._replace(text=read_text(valid.encode(errors="replace"), source.file)[0])
-    documents = map(_document, parse_values(source, _untagged))
+    documents = map(_document, parse_values(source, _untagged, unique_keys=unique_keys))
     return [{key: value._replace(text=written) for key, value in document.items()} for document in documents]
 
 

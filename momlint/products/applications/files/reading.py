@@ -18,6 +18,7 @@ from momlint.products.applications.files.flattening import (
     documents_in,
     syntax_of,
 )
+from momlint.products.applications.files.invalid import hidden_addresses, refusal_of
 from momlint.products.applications.screening import may_describe_application, may_name_broker
 from momlint.products.applications.settings import (
     REWRITTEN,
@@ -51,12 +52,16 @@ def file_settings(launch: Launch, surroundings: Surroundings, taken: Collection[
         return ContainerSettings((), consulted)
     has_secret_tags = any(SECRET_TAG.encode() in file.data for file in candidates.values())
     merged: dict[str, dict[str, ClientSetting]] = defaultdict(dict)
+    refused = []
     for entry, file in candidates.items():
         if _is_of_broker(entry.path, file) or (has_secret_tags and entry.path.endswith(_SECRET_FILES)):
             continue
         values = _values(entry.path, file)
         if values is None:
-            merged[entry.path] |= by_key(_hidden_addresses(entry, file, launch))
+            if entry.is_chosen and may_describe_application(file.data):
+                merged[entry.path] |= by_key(hidden_addresses(file, entry.path, launch))
+                if refusal := refusal_of(file, entry.path):
+                    refused.append(refusal._replace(doubt="the application accepts this syntax"))
             continue
         if SECRET_TAG.encode() in file.data:
             secrets = _secrets_file(entry, files)
@@ -70,7 +75,9 @@ def file_settings(launch: Launch, surroundings: Surroundings, taken: Collection[
             merged[entry.document][setting.key.flat] = setting._replace(
                 is_built_in=entry.is_built_in, doubt=doubt, is_final=is_final
             )
-    return ContainerSettings([setting for settings in merged.values() for setting in settings.values()], consulted)
+    return ContainerSettings(
+        [setting for settings in merged.values() for setting in settings.values()], consulted, refused
+    )
 
 
 def _of_own_environment(values: Document, launch: Launch) -> Document:
@@ -103,18 +110,8 @@ def _values(path: str, file: File) -> Document | None:
     try:
         documents = documents_in(file, syntax_of(path))
     except UnreadableSettings:
-        return None  # The application may fill in a template first, so this is no fault.
+        return None
     return {key: value for document in documents for key, value in document.items()}
-
-
-def _hidden_addresses(entry: SettingsPath, file: File, launch: Launch) -> list[ClientSetting]:
-    """Return an unknown address for each protocol in a file that cannot be parsed, so that its client is listed."""
-    if not entry.is_chosen or not may_describe_application(file.data):
-        return []
-    content, unknown = file.data.lower(), launch.service.container.service._replace(value=UNKNOWN)
-    values = {f"{protocol}.host": unknown for word, protocol in key_table().markers.items() if word.encode() in content}
-    # Any address that was read takes precedence.
-    return [setting._replace(is_built_in=True) for setting in settings_in(values, entry.path)]
 
 
 def _secrets_file(entry: SettingsPath, files: ContainerFiles) -> File | None:

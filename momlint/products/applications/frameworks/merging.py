@@ -10,13 +10,25 @@ import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
+from momlint.base.loading import lazy_pattern
 from momlint.products.applications.files.flattening import UnreadableSettings, documents_in, json_document, syntax_of
+from momlint.products.applications.files.invalid import refusal_of
 from momlint.products.applications.frameworks.locations import FileLocation, FrameworkFiles
 from momlint.products.applications.frameworks.profiles import items_of, matches, prefixed_values, with_groups
 from momlint.products.applications.frameworks.table import Framework
+from momlint.products.applications.grammar import bound_key
 from momlint.products.applications.keys import read_key
-from momlint.products.applications.references import References
-from momlint.products.applications.settings import COMMAND, ClientSetting, Launch, by_key, settings_in
+from momlint.products.applications.references import REFERENCED_NAME, References
+from momlint.products.applications.settings import (
+    COMMAND,
+    Binding,
+    ClientSetting,
+    Launch,
+    RefusedSetting,
+    by_key,
+    settings_in,
+)
+from momlint.source.files import File
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Invalid, Scalar
@@ -25,6 +37,7 @@ Layer: TypeAlias = dict[str, ClientSetting]
 
 OTHER_PROFILE: Final = "another profile is active"
 OTHER_SOURCE: Final = "settings that the repository does not show replace this value"
+_OUTER_REFERENCE: Final = lazy_pattern(r"\$\{([\w.-]+)(:[^}]*)?\}")
 _MAX_FILES: Final = 100
 
 
@@ -41,6 +54,8 @@ class MergedSettings:
         self._framework = framework
         self._files = files
         self.doubts: list[str] = []
+        #: The loaded files that the framework refuses.
+        self.refused: dict[File, RefusedSetting] = {}
         #: For each key, the position of the last active profile that prefixes it in the layers so far.
         self._last_prefix: dict[str, int] = {}
         self._stated = _merged([*self._stated_layers(())])
@@ -48,6 +63,9 @@ class MergedSettings:
         profiles = self._profiles([*self._file_layers(()), *self._stated_layers(())])
         self._in_files = _merged([*self._file_layers(profiles)])
         self._effective = _merged([self._in_files, *self._stated_layers(profiles)])
+        #: The variables and flags that look like the key of a file, but whose spelling does not bind to it.
+        self._misspelt = [setting for setting in self._effective.values() if not self._binds(setting)]
+        self._effective |= {setting.key.flat: self._in_files[setting.key.flat] for setting in self._misspelt}
         if any(self._text(key, self._effective) not in ("", "false") for key in framework.remote_keys):
             self.doubts.append(OTHER_SOURCE)
 
@@ -61,15 +79,50 @@ class MergedSettings:
         framework, references = self._framework, References(self._launch, self._effective)
         superseding = (keys for key, keys in framework.superseded.items() if self._text(key, self._effective))
         superseded = {read_key(key).flat for keys in superseding for key in keys}
+        referenced = {
+            read_key(name).flat
+            for setting in self._effective.values()
+            for name in REFERENCED_NAME.findall(setting.text)
+        }
+        yield from (setting._replace(document="", binding=Binding.STRAY) for setting in self._misspelt)
         for flat, setting in self._effective.items():
             if flat in superseded:
                 yield setting._replace(value=setting.value._replace(value=""))
                 continue
             # The file's spelling of a key is that of the keys beside it.
             spelled = setting._replace(key=self._in_files.get(flat, setting).key)
+            if flat in self._in_files:
+                spelled = spelled._replace(
+                    binding=Binding.DECLARED if framework.reads_declared_keys else Binding.UNKNOWN
+                )
+            elif flat not in referenced and not self._is_own_key(setting):
+                spelled = spelled._replace(binding=Binding.STRAY)
             if setting.document == COMMAND:
                 spelled = spelled._replace(document="", is_final=setting.is_literal)
             yield references.filled(spelled) if framework.has_placeholders else spelled
+
+    def unset_references(self) -> Iterator[tuple[ClientSetting, str, bool]]:
+        """Yield each setting of a file with a name in it that nothing sets, and whether that has a default."""
+        references = References(self._launch, self._effective)
+        for flat, setting in self._in_files.items():
+            if self._framework.has_placeholders and self._effective[flat] is setting:
+                for name, end in _OUTER_REFERENCE.findall(setting.text):
+                    if name not in references:
+                        yield setting, name, bool(end)
+
+    def _binds(self, setting: ClientSetting) -> bool:
+        separator, declared = self._framework.section_separator, self._in_files.get(setting.key.flat)
+        if not separator or declared is None or declared is setting:
+            return True
+        name = setting.name if setting.document == COMMAND else setting.name.replace(separator, ":")
+        return name.lower().replace(":", ".") == declared.name.lower().replace(":", ".") and (
+            ":" in name or "." not in name
+        )
+
+    def _is_own_key(self, setting: ClientSetting) -> bool:
+        key = setting.key
+        namespaces = tuple(read_key(namespace).flat for namespace in self._framework.namespaces)
+        return key.flat.startswith(namespaces) or (key.protocol is not None and bound_key(key.flat)[0] is not None)
 
     def _text(self, key: str, layer: Layer) -> str:
         """Return the value of a key with its references filled in, or an empty string."""
@@ -187,12 +240,14 @@ class MergedSettings:
     def _documents(self, location: FileLocation, profiles: Sequence[str], *, is_for_profile: bool) -> Iterator[Layer]:
         """Yield the documents of a file that apply. Only a value for a profile is final, since others are defaults."""
         framework, file = self._framework, self._files.open(location)
+        if file and (refusal := refusal_of(file, location.path, has_unique_keys=framework.has_unique_keys)):
+            self.refused[file] = refusal
         try:
             documents = documents_in(file, syntax_of(location.path)) if file else []
         except UnreadableSettings:
-            self.doubts.append(
-                f"`{posixpath.basename(location.path)}`, which momlint cannot parse, replaces this value"
-            )
+            if file not in self.refused:
+                name = posixpath.basename(location.path)
+                self.doubts.append(f"`{name}`, which momlint cannot parse, replaces this value")
             return
         is_built_in = self._files.is_built_in(location)
         for values in documents:

@@ -42,9 +42,10 @@ def module_of(launch: Launch, framework: Framework, build_files: Sequence[str]) 
         return None
     build = launch.service.built_from
     runs_framework = re.search(framework.runtime, f"{launch.service.container.image} {launch.command}")
+    has_own_variable = bool(framework.proof) and any(re.match(framework.proof, name) for name in launch.environment)
     if build is None:
         choices = _of_image(launch, modules, is_runtime=bool(runs_framework))
-    elif runs_framework or re.search(framework.runtime, build.instructions):
+    elif runs_framework or has_own_variable or re.search(framework.runtime, build.instructions):
         choices = _of_build(launch, build, modules)
     else:
         return None

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from momlint.formats.filesystem import ContainerFiles
+from momlint.products.applications.files.invalid import hidden_addresses
+from momlint.products.applications.frameworks.defaults import channel_topics, client_defaults, failed_references
 from momlint.products.applications.frameworks.locations import FileLocation, FrameworkFiles
 from momlint.products.applications.frameworks.merging import OTHER_PROFILE, OTHER_SOURCE, MergedSettings
 from momlint.products.applications.frameworks.modules import Module, module_of
@@ -20,6 +22,16 @@ from momlint.source.values import join
 _LOOPBACK: Final = re.compile(r"\b(?:localhost|127\.0\.0\.1)\b")
 #: A script that was not evaluated. It may add flags and variables.
 _UNREAD_COMMAND: Final = re.compile(r"^entrypoint$|\.sh(?: |$)(?!.*\b(?:java|dotnet) )|\bexport ")
+
+
+class _Recognised(NamedTuple):
+    """The framework of a container. `build` is the text of its module's build file."""
+
+    framework: Framework
+    files: FrameworkFiles
+    module: Module | None
+    build: str
+    is_proved: bool
 
 
 def framework_settings(launch: Launch, surroundings: Surroundings) -> ContainerSettings:
@@ -41,15 +53,43 @@ def framework_settings(launch: Launch, surroundings: Surroundings) -> ContainerS
         if not any(re.search(framework.sign, text) for text in texts):
             continue
         may_import = names_source or any(b"import" in file.data for file in usual)
-        if not may_import and not may_name_broker(launch.service.container, usual, surroundings):
+        has_client = any(re.search(client.dependency, build) for client in framework.clients)
+        if not may_import and not has_client and not may_name_broker(launch.service.container, usual, surroundings):
             return ContainerSettings((), [*files.consulted])
-        merged = MergedSettings(launch, framework, files)
-        doubts = [*merged.doubts, *_launch_doubts(launch, framework, files)]
-        if module and launch.service.built_from is None and not merged.states_profile:
-            doubts += _image_doubts(launch, framework, module, build)
-        doubt = next(iter(doubts), "")
-        return ContainerSettings([_graded(setting, doubt, launch) for setting in merged.settings()], [*files.consulted])
+        is_proved = any(re.search(framework.proof, text) for text in texts)
+        return _in_effect(launch, surroundings, _Recognised(framework, files, module, build, is_proved))
     return ContainerSettings()
+
+
+def _in_effect(launch: Launch, surroundings: Surroundings, recognised: _Recognised) -> ContainerSettings:
+    """Return the merged settings with the framework's defaults, and what the framework refuses."""
+    framework, files, module, build, is_proved = recognised
+    ignored = [key for key, pattern in framework.ignored_profile_keys.items() if re.search(pattern, build)]
+    framework = framework._replace(profile_keys=[key for key in framework.profile_keys if key not in ignored])
+    merged = MergedSettings(launch, framework, files)
+    doubts = [*merged.doubts, *_launch_doubts(launch, framework, files)]
+    if module and launch.service.built_from is None and not merged.states_profile:
+        doubts += _image_doubts(launch, framework, module, build)
+    doubt = next(iter(doubts), "")
+    settings = [_graded(setting, doubt, launch) for setting in merged.settings()]
+    for variable in ignored:
+        if variable in launch.environment and not merged.states_profile:
+            settings = [_doubted_in_file(setting, f"its code reads `{variable}`") for setting in settings]
+    settings += [*channel_topics(framework, settings)]
+    refused = []
+    for file, refusal in merged.refused.items():
+        settings += hidden_addresses(file, framework.stem, launch)
+        refused.append(refusal._replace(doubt=doubt or ("" if is_proved else "the application accepts this syntax")))
+    if launch.is_complete and not doubt and not refused:
+        refused += failed_references(merged, launch, surroundings)
+        for client in framework.clients:
+            if launch.service.built_from and re.search(client.dependency, build):
+                settings += client_defaults(client, settings, launch)
+    return ContainerSettings(settings, [*files.consulted], refused)
+
+
+def _doubted_in_file(setting: ClientSetting, doubt: str) -> ClientSetting:
+    return setting._replace(doubt=setting.doubt or doubt) if setting.document else setting
 
 
 def _build_text(launch: Launch, module: Module | None, files: FrameworkFiles) -> str:

@@ -11,6 +11,16 @@ from functools import cache
 from momlint.base.records import NamedTuple
 
 
+class FrameworkClient(NamedTuple):
+    """A client that the framework creates if the build file matches `dependency`."""
+
+    dependency: str
+    #: The key of its address and that key's default. The other keys start with the same two words.
+    address_key: str
+    default_address: str
+    defaults: Mapping[str, str] = {}
+
+
 class Framework(NamedTuple):
     """How a framework finds and merges settings. A field that ends in `key` names a setting, or is empty."""
 
@@ -61,6 +71,20 @@ class Framework(NamedTuple):
     development_command: str = ""
     #: The keys that have no effect if another key is set.
     superseded: Mapping[str, Sequence[str]] = {}
+    #: Like `sign`, but it shows that the application has this framework, and not another with the same file names.
+    proof: str = ""
+    has_unique_keys: bool = False
+    #: What separates the sections in the name of a variable, if no other spelling binds.
+    section_separator: str = ""
+    #: The first words of the keys that the framework or its extensions may read.
+    namespaces: Sequence[str] = ()
+    #: Whether the application's code reads the keys of its files, because the framework has no keys for brokers.
+    reads_declared_keys: bool = False
+    #: The `profile_keys` that have no effect if the build file matches a pattern.
+    ignored_profile_keys: Mapping[str, str] = {}
+    clients: Sequence[FrameworkClient] = ()
+    #: A pattern for ``key=value`` that declares a channel. Its topic is the group ``name``, unless one is stated.
+    channel: str = ""
 
     def reads(self, name: str) -> bool:
         """Return whether a file has the name of its settings for any profile."""
@@ -72,4 +96,7 @@ class Framework(NamedTuple):
 def frameworks() -> list[Framework]:
     """Return the frameworks in the order in which they are tried."""
     data = pkgutil.get_data("momlint.products.applications.frameworks", "frameworks.toml") or b""
-    return [Framework(**fields) for fields in tomllib.loads(data.decode()).values()]
+    tables = tomllib.loads(data.decode()).values()
+    for fields in tables:
+        fields["clients"] = [FrameworkClient(**client) for client in fields.get("clients", ())]
+    return [Framework(**fields) for fields in tables]

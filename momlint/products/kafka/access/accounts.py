@@ -19,6 +19,7 @@ from momlint.products.kafka.model.servers import ANONYMOUS, KafkaServer
 from momlint.source.clients import ClientGrant, Direction, Filters, NameKind
 
 _EVERY_TOPIC: Final[Filters] = (("*", False),)
+_RESOURCES: Final = {"topic": "topic", "group": "group", "transactional id": "transactionalId"}
 _RIGHTS: Final[tuple[tuple[NameKind, Direction, str], ...]] = (
     ("topic", "reads", READ),
     ("topic", "writes", WRITE),
@@ -31,7 +32,8 @@ def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | No
     servers: dict[str, list[KafkaServer]] = defaultdict(list)
     for broker in filter(is_server, network.brokers.values()):
         servers[network.peers.name(broker.id)].append(broker.settings_as(KafkaServer))
-    clusters = {name: _Cluster(name, group) for name, group in servers.items()}
+    topics = {cluster.name: {store.name for store in cluster.stores} for cluster in network.clusters}
+    clusters = {name: _Cluster(name, group, topics.get(name, set())) for name, group in servers.items()}
 
     def account(broker: Broker, session: ClientSession) -> Account | None:
         if not is_server(broker):
@@ -53,8 +55,9 @@ def _written_in(syntax: Syntax, filters: Filters | None) -> Filters | None:
 
 
 class _Cluster:
-    def __init__(self, name: str, servers: list[KafkaServer]) -> None:
+    def __init__(self, name: str, servers: list[KafkaServer], topics: set[str]) -> None:
         self._name = name
+        self._topics = topics
         self._users = KafkaPrincipals(servers)
         self._logins: dict[int | None, str | None] = {
             port: login for server in servers for port, login in server.logins.items()
@@ -80,7 +83,22 @@ class _Cluster:
             return Account(self._name)
         if authoriser.kind in ("none", "other") or authoriser.may_exempt(user.principal) or not user.is_exact:
             return Account(self._name, user.name)
-        return self._account_of(user)._replace(right=partial(self._right, user), doubt=self._doubt)
+        return self._account_of(user)._replace(
+            right=partial(self._right, user), is_missing=partial(self._is_missing, user), doubt=self._doubt
+        )
+
+    def _is_missing(self, user: KafkaPrincipal, use: ApplicationUse, is_observer: bool) -> bool:
+        """Return whether a user may write to a topic that no file declares and that nobody may create."""
+        authoriser, name = self._users.authoriser, use.name or ""
+        if is_observer or (use.kind, use.direction) != ("topic", "writes") or name in self._topics:
+            return False
+        if authoriser.kind != "acls" or authoriser.allows_unlisted is not False or authoriser.super_users:
+            return False
+        right, index = self._right(user, use, "writes"), self._users.whole_index
+        if right is None or not right.is_granted or not authoriser.is_exact or any(map(is_unknown, self._topics)):
+            return False
+        acls = (*index.matching("topic", name), *index.matching("cluster", "kafka-cluster"))
+        return not any(acl.allows and acl.includes("Create") for acl in acls)
 
     def _user(self, session: ClientSession) -> KafkaPrincipal | None:
         """Return the user of a session, unless its listener gives it another principal, such as ``ANONYMOUS``."""
@@ -125,10 +143,11 @@ class _Cluster:
         need = _need(use, operation)
         if need is None:
             return None
-        matching = grants_of(self._users.matching(user, use.kind, need.name), use.kind, operation)
+        kind = _RESOURCES[use.kind]
+        matching = grants_of(self._users.matching(user, kind, need.name), kind, operation)
         # Each of these ACLs matches the name, so the comparison of patterns is already done.
         grants = [grant if grant.pattern is None else grant._replace(pattern=need.name) for grant in matching]
-        unlisted = self._allows_unlisted(user, use.kind, need.name)
+        unlisted = self._allows_unlisted(user, kind, need.name)
         if unlisted is not False:
             grants.append(Grant(need.actions[0], need.name if unlisted else None))
         authoriser = self._users.authoriser
@@ -148,13 +167,13 @@ class _Cluster:
 
 def _operation(use: ApplicationUse, direction: Direction) -> str:
     """Return the operation that a use needs. A group needs ``Read`` in any case."""
-    return WRITE if direction == "writes" and use.kind == "topic" else READ
+    return WRITE if direction == "writes" and use.kind != "group" else READ
 
 
 def _need(use: ApplicationUse, operation: str) -> RequiredRight | None:
-    """Return the permission that a use requires, or None unless it names one topic or group."""
-    if not use.name or use.kind not in ("topic", "group") or is_unknown(use.name):
+    """Return the permission that a use requires, or None unless it names one resource."""
+    if not use.name or use.kind not in _RESOURCES or is_unknown(use.name):
         return None
     if use.kind == "topic" and ILLEGAL_IN_TOPICS.search(use.name):
         return None
-    return need_of(operation, use.kind, use.name)
+    return need_of(operation, _RESOURCES[use.kind], use.name)

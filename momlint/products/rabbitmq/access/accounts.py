@@ -20,7 +20,7 @@ from momlint.network.clusters import location_of
 from momlint.network.network import Network
 from momlint.network.protocols import Syntax, translated
 from momlint.network.rights import Grant, Login, RequiredRight
-from momlint.network.topics import has_wildcard
+from momlint.network.topics import has_wildcard, matches
 from momlint.products.rabbitmq.access.grants import UNKNOWN, VhostRights, key_needs, need_of, rights_of
 from momlint.products.rabbitmq.access.user_topics import DEFAULT_EXCHANGE, UserTopics
 from momlint.products.rabbitmq.exchanges.missing_objects import MissingObjects
@@ -157,10 +157,14 @@ class _Cluster:
         if not self.is_read or (name == self.default_vhost and not (node and node.skips_defaults)):
             return None
         is_listed = node is not None and bool(node.files) and not self.server.definitions.open
-        if not is_listed and not (len(self._hosts) <= _MAX_COMPARED and similar_name(name, self._hosts)):
+        is_certain = is_listed or (len(self._hosts) <= _MAX_COMPARED and similar_name(name, self._hosts))
+        # Whatever adds users at run time may add virtual hosts too.
+        users = self.leader.users
+        if not is_certain and (users is None or users.is_extensible or not users.is_complete):
             return None
+        doubt = "" if is_certain else "something outside these files creates the virtual host"
         reason = phrase("vhost-not-declared", broker=self.name, vhost=name)
-        return SessionRefusal(reason, "correct the client's virtual host, or declare it")
+        return SessionRefusal(reason, "correct the client's virtual host, or declare it", doubt)
 
 
 class _VirtualHost:
@@ -210,7 +214,14 @@ class _VirtualHost:
 
         The account has a refusal, or readable and writable topics, only if the input shows all the user's rights.
         """
-        account = Account(self.node, declared=self.declared, is_missing=self.missing.is_missing, inlet=self._inlet)
+        account = Account(
+            self.node,
+            declared=self.declared,
+            is_missing=self.missing.is_missing,
+            inlet=self._inlet,
+            has_all_declarers=self.missing.has_all_declarers,
+            is_routed=self._is_routed,
+        )
         if user is None or unknown_names(user):
             return account
         rights, name = self._rights(user), self._vhost.name
@@ -265,6 +276,17 @@ class _VirtualHost:
         patterns, syntax = {grant.action: grant.pattern for grant in grants}, self._cluster.network.peers.syntax
         readable, writable = self._topics.readable(patterns, only), self._topics.writable(patterns, only)
         return _written_in(syntax, readable), _written_in(syntax, writable)
+
+    def _is_routed(self, name: str, key: str) -> bool | None:
+        exchange = self._vhost.exchanges.get(name)
+        if exchange is None or exchange.kind not in ("direct", "topic") or exchange.assumed or exchange.alternate:
+            return None
+        bound = [binding.key.text for binding in self._vhost.bindings if binding.source.text == name]
+        if not bound or not self._cluster.is_read or any(map(unknown_names, bound)):
+            return None
+        if exchange.kind == "direct":
+            return key in bound
+        return any(matches(tuple(pattern.split(".")), tuple(key.split("."))) for pattern in bound)
 
     def _inlet_of(self, queue: str) -> Inlet | None:
         """Return the topics that enter a declared queue. An application binds any other queue itself."""

@@ -18,9 +18,9 @@ _DATA_FOLDER: Final = "/var/lib/rabbitmq"
 _SEARCHED: Final = re.compile(
     r"(?i)[^.]+|.*\.(?:sh|bash|ps1|bat|cmd|mk|ya?ml|json|tf|tofu|j2|tpl|pp|rb|py|go|[jt]s|java|kt|cs|http|md|rst|adoc|txt)"
 )
-#: Commands, API paths, modules, resources and exported definitions that create users.
+#: Commands, API paths, modules, resources and exported definitions that create users, or their virtual hosts.
 _ADDS_USERS: Final = (
-    r"ctl\b[^\n]{0,200}?add_user|declare\W+user|users\W+declare|api/(?:users/|definitions)|import_definitions"
+    r"ctl\b[^\n]{0,200}?add_(?:user|vhost)|declare\W+user|users\W+declare|api/(?:users/|vhosts/|definitions)|import_definitions"
     r"|rabbitmqadmin[^\n]{0,200}?import|rabbitmq_user\"? *[\"{]|rabbitmq_user:\s*\n|rabbitmqClusterReference"
     r'|"password_hash"|\bPutUser\b'
 )

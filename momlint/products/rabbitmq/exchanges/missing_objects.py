@@ -58,6 +58,12 @@ class MissingObjects:
             return self._declares_its_objects
         return self._creatable is not None and name not in self._creatable
 
+    @property
+    def has_all_declarers(self) -> bool:
+        """Return whether the node has only the users of its definitions."""
+        node = self._server.node
+        return node is not None and node.skips_defaults and not self._server.definitions.open
+
     @cached_property
     def _declares_its_objects(self) -> bool:
         return declares_its_objects(self._vhost, self._linked_queues)
@@ -87,7 +93,7 @@ class MissingObjects:
         server, users = self._server, self._server.definitions.users
         if server.inputs.has_other_rights or not users.has_permissions:
             return False
-        if server.node is not None and server.node.skips_defaults and not server.definitions.open:
+        if self.has_all_declarers:
             return True
         return all(user is not None and self._has_entry(user) for user in self._users)
 
