@@ -13,15 +13,15 @@ from typing import Final, NamedTuple
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
-from momlint.base.spelling import closest
 from momlint.checks.certainty import doubt_about, doubted, graded
 from momlint.checks.client_addresses import Attempt, are_fixed, dialled_members
+from momlint.checks.client_problems import login_problem, permission_problem, unbound_problem, undeclared_problem
 from momlint.checks.hops.advertising import with_advertised
 from momlint.checks.hops.clients import blaming_port, judge_client
 from momlint.checks.hops.remote import Remotes
 from momlint.checks.hops.starting import start_of
 from momlint.checks.misspelt_names import with_near_misses
-from momlint.findings import Problem, Related
+from momlint.findings import Problem
 from momlint.network.applications import (
     Account,
     Application,
@@ -135,6 +135,7 @@ class _Judge:
         if session.transactional_id is not None:
             hop = hop._replace(transactional_id=self._name(application, session.transactional_id, account))
         hop = hop._replace(routing_keys=_routing_keys(owner, session, account))
+        self.problems += (unbound_problem(hop, key) for key in hop.routing_keys if key.is_missing and key.direction)
         names = tuple(self._name(application, use, account) for use in session.uses)
         hop = self._with_account(hop._replace(names=names, options=session.options), session, account)
         if other_nodes := tuple(dict.fromkeys(other.node for other in others if other.node != account.node)):
@@ -222,7 +223,7 @@ class _Judge:
         """Return the hop with a broken login. Report that, unless the connection fails earlier."""
         if all(condition.standing is not Standing.BROKEN for condition in hop.conditions):
             self.problems.append(
-                graded(_login_problem(hop, refusal, account), self._doubt_about(account), refusal.doubt)
+                graded(login_problem(hop, refusal, account), self._doubt_about(account), refusal.doubt)
             )
         broken = ClientCondition(Condition.LOGIN, Standing.BROKEN, refusal.why, account.grants_at or hop.location)
         others = (condition for condition in hop.conditions if condition.condition is not Condition.LOGIN)
@@ -282,7 +283,7 @@ class _Judge:
         if use.kind == "queue" and account.inlet is not None:
             name = name._replace(inlet=account.inlet(use.name))
         if account.is_missing is not None and account.is_missing(use, application.is_observer):
-            problem = _undeclared_problem(application, name, account)
+            problem = undeclared_problem(application, name, account)
             doubt = f"something outside these files declares the {name.kind}"
             if account.has_all_declarers and not application.is_observer:
                 doubt = self._doubt_about_right(name, account)
@@ -295,7 +296,7 @@ class _Judge:
         }
         name = name._replace(may_read=_is_allowed(logins["reads"]), may_write=_is_allowed(logins["writes"]))
         if name.standing is Standing.BROKEN:
-            problem = _permission_problem(application, name, account, logins)
+            problem = permission_problem(application, name, account, logins)
             self.problems.append(graded(problem, self._doubt_about_right(name, account)))
         return name
 
@@ -350,67 +351,3 @@ def _is_allowed(login: Login | None) -> bool | None:
     if login.missing:
         return False
     return True if login.is_granted else None
-
-
-def _login_problem(hop: ClientHop, refusal: SessionRefusal, account: Account) -> Problem:
-    file, span = hop.location
-    message = phrase("client-refused", client=hop.client, why=refusal.why)
-    related = () if account.grants_at is None else (Related(*account.grants_at, "the user's rights are declared here"),)
-    data = {"client": hop.client}
-    return Problem(
-        code="MOM808",
-        span=span,
-        message=message,
-        help=refusal.advice,
-        related=related,
-        file=file,
-        label="connection fails",
-        data=data,
-    )
-
-
-def _undeclared_problem(application: Application, name: ClientName, account: Account) -> Problem:
-    file, span = name.location
-    declared = account.declared.get(name.kind, {})
-    nearest = closest(name.name or "", declared)
-    message = phrase(
-        "client-names-undeclared", client=application.name, kind=name.kind, name=name.name, broker=account.node
-    )
-    advice = f"correct the name, or declare the {name.kind}"
-    related = () if nearest is None else (Related(*declared[nearest], f"the {name.kind} `{nearest}` is declared here"),)
-    data = {"client": application.name, name.kind: name.name or ""}
-    return Problem(
-        code="MOM808",
-        span=span,
-        message=message,
-        help=advice,
-        related=related,
-        file=file,
-        label="not declared",
-        data=data,
-    )
-
-
-def _permission_problem(
-    application: Application, name: ClientName, account: Account, logins: Mapping[Direction, Login | None]
-) -> Problem:
-    """Return the MOM830 problem for a name that the user may not use, with advice for each missing right."""
-    file, span = name.location
-    refusing = [login for direction, login in logins.items() if login is not None and name.direction in ("", direction)]
-    needs = [*dict.fromkeys(need for login in refusing for need in login.missing)]
-    who = phrase("named-user", name=account.user) if account.user else phrase("client-user")
-    right = needs[0].what if len(needs) == 1 else phrase("right-to-use", kind=name.kind, name=name.name)
-    message = phrase("client-lacks-right", client=application.name, who=who, what=right, broker=account.node)
-    advice = f"correct the name, or {', or '.join(need.advice for need in needs)}"
-    related = () if account.grants_at is None else (Related(*account.grants_at, "the user's rights are declared here"),)
-    data = {"client": application.name, name.kind: name.name or ""}
-    return Problem(
-        code="MOM830",
-        span=span,
-        message=message,
-        help=advice,
-        related=related,
-        file=file,
-        label="not permitted",
-        data=data,
-    )

@@ -124,6 +124,8 @@ class UnreadWorkload(NamedTuple):
     advice: str = ""
     #: Whether a problem of its project already reports it.
     has_gap: bool = False
+    #: Whether its file counts as the settings of any container that mounts it.
+    is_read_if_mounted: bool = False
 
     @property
     def identity(self) -> tuple[str, str, Span]:

@@ -92,6 +92,11 @@ class _Mention(NamedTuple):
 
 def find(file: str, data: bytes, products: Products) -> list[UnreadWorkload]:
     """Return the brokers and clients that a file starts. The caller removes those that a reader has expanded."""
+    if file.endswith((".yaml", ".yml")) and b"dapr.io/v1" in data:
+        from momlint.formats.dapr import unread_components
+
+        if components := [*unread_components(file, data, products.distributions)]:
+            return components
     if not any(map(data.__contains__, _KEYWORDS.get(file.rpartition(".")[2], _ANY_KEYWORDS))):
         return []
     packaging = _packaging_of(file, data, products)

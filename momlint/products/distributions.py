@@ -130,7 +130,7 @@ _WITH_READERS: Final = (
         names=("activemq", "active-mq", "activemq-classic"),
         programs=("activemq start", "activemq foreground", "activemq console"),
         charts=("activemq",),
-        ports={61616: "openwire", 5672: "amqp", 1883: "mqtt"},
+        ports={61616: "jms", 5672: "amqp", 1883: "mqtt"},
         words=("xbean:",),
     ),
     Distribution(
@@ -153,7 +153,7 @@ _WITH_READERS: Final = (
         programs=("artemis run", "artemis-service start", "artemis-service restart"),
         resources=("broker.amq.io/ActiveMQArtemis",),
         charts=("activemq-artemis",),
-        ports={61616: "openwire", 5672: "amqp", 1883: "mqtt"},
+        ports={61616: "jms", 5672: "amqp", 1883: "mqtt"},
         paths=("/broker.xml",),
         variables=("AMQ_CLUSTERED",),
     ),

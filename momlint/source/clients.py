@@ -15,7 +15,7 @@ from momlint.source.stores import Location
 from momlint.verdict import Condition, Standing, Unshown
 
 NameKind: TypeAlias = Literal["topic", "group", "queue", "exchange", "routing key", "transactional id"]
-ClientProtocol: TypeAlias = Literal["kafka", "amqp", "mqtt", "nats", "openwire"]
+ClientProtocol: TypeAlias = Literal["kafka", "amqp", "mqtt", "nats", "jms"]
 Direction: TypeAlias = Literal["reads", "writes", ""]
 #: Pairs of a filter and whether it denies. The first match applies, and a topic without a match is denied.
 Filters: TypeAlias = tuple[tuple[str, bool], ...]
@@ -25,7 +25,7 @@ CLIENT_SERVICES: Final[dict[ClientProtocol, str]] = {
     "amqp": "amqp091",
     "mqtt": "mqtt",
     "nats": "nats",
-    "openwire": "openwire",
+    "jms": "openwire",
 }
 
 

@@ -44,11 +44,11 @@ _WORDING: Final = {
     ),
 }
 #: The services that a URL's scheme may stand for, and those that a host without a scheme may also use.
-_VERSIONS: Final = {"amqp": ("amqp091", "amqp10"), "openwire": ("openwire", "core", "stomp", "mqtt", "amqp10")}
+_VERSIONS: Final = {"amqp": ("amqp091", "amqp10"), "jms": ("openwire", "core", "stomp", "mqtt", "amqp10")}
 _TRANSPORTS: Final = {"mqtt": ("mqtt-websockets", "mqtt-websocket"), "nats": ("nats-websocket",)}
 #: The usual ports for management, metrics, MQTT, STOMP and streams. The host of an AMQP broker may be meant for them.
 _BESIDE_AMQP: Final = frozenset((1883, 5551, 5552, 8883, 15671, 15672, 15674, 15675, 15676, 15692, 61613, 61614))
-_OTHER_INTERFACES: Final = {"amqp": _BESIDE_AMQP, "openwire": frozenset((1099, 8161, 8162, 9404, 61614))}
+_OTHER_INTERFACES: Final = {"amqp": _BESIDE_AMQP, "jms": frozenset((1099, 8161, 8162, 9404, 61614))}
 _MANAGEMENT: Final = frozenset((8161, 8162, 15671, 15672))
 
 

@@ -9,12 +9,14 @@ from functools import partial
 from pathlib import PurePath
 
 from momlint.formats import unread_workloads
+from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Project, UnreadWorkload
 from momlint.inputs.kinds import LAUNCHER
 from momlint.inputs.model import Package, Workspace, attempt
 from momlint.inputs.packagings import known_products
 from momlint.products.distributions import DISTRIBUTIONS
 from momlint.source.utf8 import as_utf8
+from momlint.source.values import folder_of
 
 
 def launcher_projects(
@@ -42,6 +44,7 @@ def launcher_projects(
             for workload in unread_workloads.find(file, data, known_products())
             if not any(_accounts_for(project, workload) for project in related)
             and not _mounts_config(workload, data, loose)
+            and not (workload.is_read_if_mounted and _is_mounted(file, projects))
         ]
         if unread:
             launchers[Package(LAUNCHER, file, "", (file,))] = Project(file, unread=unread)
@@ -56,6 +59,15 @@ def _accounts_for(project: Project, workload: UnreadWorkload) -> bool:
     if workload.distribution is None:
         return any(not container.product for container in containers)
     return any(DISTRIBUTIONS.of_image(container.image) == workload.distribution for container in containers)
+
+
+def _is_mounted(file: str, projects: Mapping[Package, Project]) -> bool:
+    """Return whether a container mounts a file or its folder."""
+    services = (service for project in projects.values() for service in project.services)
+    mounts = (
+        mount for service in services if isinstance(service.files, ContainerFiles) for mount in service.files.mounts
+    )
+    return any(mount.name in (file, folder_of(file)) for mount in mounts)
 
 
 def _mounts_config(workload: UnreadWorkload, data: bytes, loose: Mapping[str, str]) -> bool:

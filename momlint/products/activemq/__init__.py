@@ -28,7 +28,7 @@ _FAMILY = Family(
     link=f"{__name__}.links:link",
     facts=f"{__name__}.facts:facts",
     clusters=f"{__name__}.stores:clusters",
-    client_protocols=("openwire", "amqp", "mqtt"),
+    client_protocols=("jms", "amqp", "mqtt"),
 )
 ACTIVEMQ = Product(
     kind="activemq",

@@ -84,7 +84,7 @@ def read_servers(text: str, protocol: ClientProtocol | None) -> tuple[ServerAddr
     table = key_table()
     if text.startswith("[") and text.endswith("]") and not text.startswith(("[[", "[:")):
         text = text[1:-1].strip("\"' ")
-    if protocol == "openwire" and (failover := _FAILOVER.fullmatch(text)):
+    if protocol == "jms" and (failover := _FAILOVER.fullmatch(text)):
         text = failover[1] or failover[2] or ""
     servers: list[ServerAddress] = []
     for item in _NEXT_URL.split(text):

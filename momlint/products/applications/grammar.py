@@ -11,11 +11,14 @@ from momlint.base.phrasing import phrase
 from momlint.products.applications.endpoints import endpoint_of
 from momlint.products.applications.settings import UNKNOWN, Binding, ClientSetting, ContainerSettings, RefusedSetting
 from momlint.products.applications.table import BoundKey, key_table
+from momlint.source.clients import ClientProtocol
 
-#: Slips that no usual notation has: a comment, a damaged ``://``, a doubled colon, and a letter in a port.
-_DAMAGED: Final = lazy_pattern(r"\s#|^(?:amqp|mqtt|nats)s?(?::/[^/]|//)|^[^\[]*[g-z]\w*::\d+$|:\d+[A-Za-z]\w*$")
+_SCHEME: Final = lazy_pattern(r"((?:amqp|mqtt)s?|nats)(?::/|//)")
+_DAMAGED_SCHEME: Final = lazy_pattern(r"(?:(?:amqp|mqtt)s?|nats)(?::/[^/]|//)")
+#: Slips that no usual notation has: a comment, a doubled colon, a letter in a port, and a reference without its ``$``.
+_DAMAGED: Final = lazy_pattern(r"\s#|^[^\[]*[g-z]\w*::\d+(?:/|$)|^[^\[?]*:\d+[A-Za-z]\w*(?:/|$)|^\{\w+:")
 #: Something else replaces or evaluates such a value first.
-_UNFINISHED: Final = lazy_pattern(r"[$%{<@]|^[A-Z_]+$|__|^ENC\(|^vault:")
+_UNFINISHED: Final = lazy_pattern(r"\$\w|\$[({].*[)}]|[%<@]|[{#]\{|\{\w+\}|^[A-Z_]+$|__|^ENC\(|^vault:")
 _CLEANS_VALUE: Final = "the application cleans the value first"
 
 
@@ -27,8 +30,14 @@ def with_checked_values(collected: ContainerSettings) -> ContainerSettings:
         is_in_effect = bound is not None and stated.binding in (Binding.UNKNOWN, Binding.DECLARED)
         setting = stated._replace(binding=binding) if is_in_effect else stated
         if refusal := _refusal(setting, bound if is_in_effect else None):
+            if binding is Binding.BOUND and (specific := _specific_name(collected, setting)):
+                refusal = refusal._replace(doubt=refusal.doubt or f"it needs only `{specific}`")
+            elif binding is Binding.SPECIFIC:
+                refusal = refusal._replace(doubt=refusal.doubt or "it has no such client")
             refused.append(refusal)
-            setting = setting._replace(value=setting.value._replace(value=UNKNOWN))
+            setting = _as_unknown(setting)
+        elif setting.key.role == "bootstrap" and ":" in setting.text and not endpoint_of(setting):
+            setting = _as_unknown(setting)  # The application may have a notation of its own.
         settings.append(setting)
     return ContainerSettings(settings, collected.files, refused)
 
@@ -42,21 +51,35 @@ def bound_key(flat: str) -> tuple[BoundKey | None, Binding]:
     return None, Binding.UNKNOWN
 
 
+def _specific_name(collected: ContainerSettings, general: ClientSetting) -> str:
+    related = (setting for setting in collected.settings if setting.key.protocol == general.key.protocol)
+    return next((setting.name for setting in related if bound_key(setting.key.flat)[1] is Binding.SPECIFIC), "")
+
+
 def _refusal(setting: ClientSetting, bound: BoundKey | None) -> RefusedSetting | None:
-    key, text = setting.key, setting.text
-    if key.protocol is None or key.role not in ("bootstrap", "host", "address", "port"):
-        return None
+    text, protocol = setting.text, setting.key.protocol
     if bound is not None:
         is_malformed, expected, doubt = not re.fullmatch(bound.pattern, text), bound.expected, setting.doubt
     else:
-        is_unread = key.role != "port" and endpoint_of(setting) is None
-        is_malformed = is_unread and _DAMAGED.search(text) is not None and _is_address_key(setting)
-        expected, doubt = "an address", _CLEANS_VALUE
+        protocol = _protocol_of_damaged(setting)
+        is_malformed, expected, doubt = protocol is not None, "an address", _CLEANS_VALUE
     if not is_malformed or setting.known is None or _UNFINISHED.search(text.rpartition("@")[2] or text):
         return None
     why = phrase("client-value-malformed", name=setting.name, expected=expected)
-    return RefusedSetting(setting.value, why, f"write {expected}, and nothing else", doubt, key.protocol)
+    return RefusedSetting(setting.value, why, f"write {expected}, and nothing else", doubt, protocol)
 
 
-def _is_address_key(setting: ClientSetting) -> bool:
-    return endpoint_of(setting._replace(value=setting.value._replace(value=UNKNOWN))) is not None
+def _protocol_of_damaged(setting: ClientSetting) -> ClientProtocol | None:
+    """Return the protocol of a value that is meant as an address, but has a slip."""
+    if not (setting.key.protocol or _SCHEME.match(setting.text)) or endpoint_of(setting):
+        return None
+    if not (_DAMAGED.search(setting.text.rpartition("@")[2]) or _DAMAGED_SCHEME.match(setting.text)):
+        return None
+    endpoint = endpoint_of(_as_unknown(setting))
+    return endpoint.protocol if endpoint else None
+
+
+def _as_unknown(setting: ClientSetting) -> ClientSetting:
+    """Keep only the scheme of a value, which may be all that shows its protocol."""
+    scheme = _SCHEME.match(setting.text)
+    return setting._replace(value=setting.value._replace(value=f"{scheme[1]}://{UNKNOWN}" if scheme else UNKNOWN))

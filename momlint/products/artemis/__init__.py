@@ -47,7 +47,7 @@ _FAMILY = Family(
     link=f"{__name__}.linking:link",
     facts=f"{__name__}.facts:facts",
     clusters=f"{__name__}.stores:clusters",
-    client_protocols=("openwire", "amqp", "mqtt"),
+    client_protocols=("jms", "amqp", "mqtt"),
 )
 ARTEMIS = Product(
     kind="artemis",

@@ -8,9 +8,11 @@ from typing import Final
 
 from momlint.base.loading import lazy_pattern
 from momlint.base.phrasing import phrase
-from momlint.products.applications.files.flattening import syntax_error, syntax_of
+from momlint.products.applications.endpoints import endpoint_of
+from momlint.products.applications.files.flattening import Document, syntax_error, syntax_of
 from momlint.products.applications.settings import UNKNOWN, ClientSetting, Launch, RefusedSetting, settings_in
 from momlint.products.applications.table import key_table
+from momlint.source.clients import Surroundings
 from momlint.source.credentials import mark
 from momlint.source.files import File
 
@@ -29,6 +31,16 @@ def refusal_of(file: File, path: str, *, has_unique_keys: bool = False) -> Refus
         mark(text, text.starts[line] + parts.start(1), text.starts[line] + parts.end(1))
     why = phrase("client-file-invalid", name=posixpath.basename(path), why=error.why)
     return RefusedSetting(error.at.sourced(), why, "correct the syntax of the file")
+
+
+def has_lost_address(file: File, values: Document, surroundings: Surroundings) -> bool:
+    """Return whether the text of a file gives a broker's host to an address key, although no setting does."""
+    hosts = "|".join(re.escape(host) for broker in surroundings.brokers for host in broker.hosts)
+    if not hosts or any(map(endpoint_of, settings_in(values, file.name))):
+        return False
+    key = rf"bootstrap.?servers?|(?:{'|'.join(key_table().markers)})[\W_]{{0,20}}(?:host|brokers?)"
+    code = re.sub(r"(?m)(?:^|\s)(?:[#;]|//).*", "", file.data.decode("latin-1").lower())
+    return re.search(rf"(?:{key})\W{{0,20}}(?:{hosts})(?![a-z.-])", code) is not None
 
 
 def hidden_addresses(file: File, document: str, launch: Launch) -> list[ClientSetting]:

@@ -18,7 +18,7 @@ from momlint.products.applications.files.flattening import (
     documents_in,
     syntax_of,
 )
-from momlint.products.applications.files.invalid import hidden_addresses, refusal_of
+from momlint.products.applications.files.invalid import has_lost_address, hidden_addresses, refusal_of
 from momlint.products.applications.screening import may_describe_application, may_name_broker
 from momlint.products.applications.settings import (
     REWRITTEN,
@@ -63,6 +63,8 @@ def file_settings(launch: Launch, surroundings: Surroundings, taken: Collection[
                 if refusal := refusal_of(file, entry.path):
                     refused.append(refusal._replace(doubt="the application accepts this syntax"))
             continue
+        if entry.is_chosen and values and has_lost_address(file, values, surroundings):
+            merged[f"{entry.path}?"] |= by_key(hidden_addresses(file, entry.path, launch))
         if SECRET_TAG.encode() in file.data:
             secrets = _secrets_file(entry, files)
             consulted += [secrets.name] if secrets else []

@@ -10,7 +10,7 @@ from momlint.base.spelling import is_near
 from momlint.products.applications.frameworks.merging import MergedSettings
 from momlint.products.applications.frameworks.table import Framework, FrameworkClient
 from momlint.products.applications.grammar import bound_key
-from momlint.products.applications.keys import read_key
+from momlint.products.applications.keys import SettingKey, read_key
 from momlint.products.applications.settings import (
     UNKNOWN,
     Binding,
@@ -22,27 +22,59 @@ from momlint.products.applications.settings import (
 )
 from momlint.source.clients import Surroundings
 
+_NO_CLIENT = "it has no such client"
 
-def client_defaults(client: FrameworkClient, settings: Sequence[ClientSetting], launch: Launch) -> list[ClientSetting]:
-    """Return the defaults of a client. Its code may build its own connection, so any setting of that role counts."""
+
+def with_defaults(client: FrameworkClient, settings: Sequence[ClientSetting], launch: Launch) -> list[ClientSetting]:
+    """Add the defaults of a client. Its code may build its own connection, so any setting of that role counts."""
     key = read_key(client.address_key)
-    related = [setting for setting in settings if setting.key.protocol == key.protocol and setting.text]
-    own = [setting for setting in related if setting.key.words[:2] == key.words[:2]]
-    if address := by_key(own).get(key.flat):
-        roles = {setting.key.role for setting in settings if setting.key.protocol == key.protocol}
-        defaults = {name: text for name, text in client.defaults.items() if read_key(name).role not in roles}
-        return [_default(name, text, address) for name, text in defaults.items()]
-    if any(bound_key(setting.key.flat)[0] and setting.key.role != "port" for setting in own):
-        return []
-    misspelt = next((setting for setting in settings if setting.text and is_near(setting.key.flat, key.flat, 2)), None)
-    if misspelt and misspelt.key.role != "port":
+    settings = [
+        setting._replace(binding=Binding.STRAY) if _misspells(setting, key) else setting for setting in settings
+    ]
+    own = [setting for setting in settings if setting.key.words[:2] == key.words[:2] and setting.text]
+    bound = (setting for setting in own if setting.binding is not Binding.STRAY and bound_key(setting.key.flat)[0])
+    if address := next((setting for setting in bound if setting.key.role != "port"), None):
+        return [*settings, *_login_defaults(client, settings, address)]
+    if misspelt := next((setting for setting in settings if _misspells(setting, key)), None):
         default = _default(client.address_key, client.default_address, misspelt)
-        return [default._replace(binding=Binding.SPECIFIC, doubt=f"its code reads `{misspelt.name}`")]
-    if own:
+        default = default._replace(binding=Binding.BOUND, doubt=f"its code reads `{misspelt.name}`")
+    elif own:
         default = _default(client.address_key, client.default_address, own[0])
-        return [default._replace(doubt=f"its code replaces the default of `{client.address_key}`")]
-    hidden = ClientSetting(key, launch.service.container.service)
-    return [_default(client.address_key, UNKNOWN, hidden)._replace(doubt="it has no such client")]
+        default = default._replace(doubt=f"its code replaces the default of `{client.address_key}`")
+    else:
+        default = _default(client.address_key, UNKNOWN, ClientSetting(key, launch.service.container.service))
+        default = default._replace(doubt=_NO_CLIENT)
+    return [*settings, default]
+
+
+def without_dependency(client: FrameworkClient, settings: Sequence[ClientSetting]) -> list[ClientSetting]:
+    """Doubt the variables for a client that neither the build file nor a settings file mentions."""
+    prefix = read_key(client.address_key).words[:2]
+    if any(setting.document and setting.key.words[:2] == prefix for setting in settings):
+        return [*settings]
+    return [setting._replace(doubt=_NO_CLIENT) if setting.key.words[:2] == prefix else setting for setting in settings]
+
+
+def _misspells(setting: ClientSetting, key: SettingKey) -> bool:
+    if setting.key.flat == key.flat:
+        return setting.binding is Binding.STRAY
+    words = setting.key.words
+    if len(words) > 2 and words[0] == key.words[0] and is_near(words[1], key.words[1], 1):
+        corrected = "".join((*key.words[:2], *words[2:]))
+        return corrected == key.flat or (key.role == "host" and setting.key.role == "address")
+    return bool(setting.text) and setting.key.role in ("", key.role, "host") and is_near(setting.key.flat, key.flat, 1)
+
+
+def _login_defaults(
+    client: FrameworkClient, settings: Sequence[ClientSetting], address: ClientSetting
+) -> Iterator[ClientSetting]:
+    if address.known is None or not {*"@/"}.isdisjoint(address.text):
+        return  # A URL has its own login and virtual host.
+    related = [setting for setting in settings if setting.key.protocol == address.key.protocol]
+    for name, text in client.defaults.items():
+        key = read_key(name)
+        if all(setting.key.role != key.role or _misspells(setting, key) for setting in related):
+            yield _default(name, text, address)
 
 
 def _default(name: str, text: str, beside: ClientSetting) -> ClientSetting:
@@ -68,7 +100,7 @@ def failed_references(merged: MergedSettings, launch: Launch, surroundings: Surr
     services = [name for broker in surroundings.brokers for name in broker.services if name in hosts]
     linked = {f"{name.upper().replace('-', '_')}_PORT": name for name in services if launch.service.has_service_links}
     for setting, name, has_default in merged.unset_references():
-        if bound_key(setting.key.flat)[0] is None:
+        if setting.key.protocol is None or not (bound_key(setting.key.flat)[0] or setting.key.flat in merged.own_keys):
             continue
         if name in linked:
             why = phrase("client-port-from-service", name=name, service=linked[name])

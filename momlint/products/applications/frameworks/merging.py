@@ -15,6 +15,7 @@ from momlint.products.applications.files.flattening import UnreadableSettings, d
 from momlint.products.applications.files.invalid import refusal_of
 from momlint.products.applications.frameworks.locations import FileLocation, FrameworkFiles
 from momlint.products.applications.frameworks.profiles import items_of, matches, prefixed_values, with_groups
+from momlint.products.applications.frameworks.spelling import spells
 from momlint.products.applications.frameworks.table import Framework
 from momlint.products.applications.grammar import bound_key
 from momlint.products.applications.keys import read_key
@@ -53,6 +54,9 @@ class MergedSettings:
         self._launch = launch
         self._framework = framework
         self._files = files
+        client_keys = (key for client in framework.clients for key in (client.address_key, *client.defaults))
+        #: The spelling of the keys that select profiles and logins, by the key without separators.
+        self.own_keys = {read_key(key).flat: key for key in (*framework.profile_keys, *client_keys)}
         self.doubts: list[str] = []
         #: The loaded files that the framework refuses.
         self.refused: dict[File, RefusedSetting] = {}
@@ -74,6 +78,11 @@ class MergedSettings:
         """Return whether a variable or a flag selects the profile."""
         return any(self._text(key, self._stated) for key in self._framework.profile_keys)
 
+    @property
+    def overrides_own_key(self) -> bool:
+        """Return whether a variable or a flag replaces a bound key of the files."""
+        return any(bound_key(flat)[0] for flat in self._stated.keys() & self._in_files.keys())
+
     def settings(self) -> Iterator[ClientSetting]:
         """Yield the effective settings of all sources. A superseded one is empty."""
         framework, references = self._framework, References(self._launch, self._effective)
@@ -91,11 +100,9 @@ class MergedSettings:
                 continue
             # The file's spelling of a key is that of the keys beside it.
             spelled = setting._replace(key=self._in_files.get(flat, setting).key)
-            if flat in self._in_files:
-                spelled = spelled._replace(
-                    binding=Binding.DECLARED if framework.reads_declared_keys else Binding.UNKNOWN
-                )
-            elif flat not in referenced and not self._is_own_key(setting):
+            if flat in self._in_files and framework.reads_declared_keys:
+                spelled = spelled._replace(binding=Binding.DECLARED)
+            elif flat not in self._in_files and flat not in referenced and not self._is_own_key(setting):
                 spelled = spelled._replace(binding=Binding.STRAY)
             if setting.document == COMMAND:
                 spelled = spelled._replace(document="", is_final=setting.is_literal)
@@ -111,13 +118,10 @@ class MergedSettings:
                         yield setting, name, bool(end)
 
     def _binds(self, setting: ClientSetting) -> bool:
-        separator, declared = self._framework.section_separator, self._in_files.get(setting.key.flat)
-        if not separator or declared is None or declared is setting:
+        declared = self._in_files.get(setting.key.flat)
+        if not self._framework.section_separator or declared is None or declared is setting:
             return True
-        name = setting.name if setting.document == COMMAND else setting.name.replace(separator, ":")
-        return name.lower().replace(":", ".") == declared.name.lower().replace(":", ".") and (
-            ":" in name or "." not in name
-        )
+        return spells(setting, declared.name, self._framework)
 
     def _is_own_key(self, setting: ClientSetting) -> bool:
         key = setting.key
@@ -174,7 +178,7 @@ class MergedSettings:
 
     def _layer(self, values: Mapping[str, Sourced], document: str, profiles: Sequence[str]) -> Layer:
         if not values or not self._framework.has_profile_prefixes:
-            return by_key(settings_in(values, document))
+            return dict(map(self._entry, settings_in(values, document)))
         general = {key: value for key, value in values.items() if not key.startswith(("%", "_"))}
         layer = by_key(settings_in(general, document))
         for position, profile in enumerate(profiles):
@@ -184,6 +188,13 @@ class MergedSettings:
                     self._last_prefix[setting.key.flat] = position
                     layer[setting.key.flat] = setting._replace(is_final=bool(document))
         return layer
+
+    def _entry(self, setting: ClientSetting) -> tuple[str, ClientSetting]:
+        """Keep a misspelling of one of the framework's own keys apart from that key."""
+        own_key = self.own_keys.get(setting.key.flat)
+        if own_key is None or spells(setting, own_key, self._framework):
+            return setting.key.flat, setting
+        return f"{setting.key.flat}?", setting._replace(binding=Binding.STRAY)
 
     def _file_layers(self, profiles: Sequence[str]) -> Iterator[Layer]:
         framework = self._framework

@@ -8,7 +8,7 @@ from typing import Final
 from momlint.base.loading import lazy_pattern
 from momlint.source.origin import Sourced
 
-_TOKEN: Final = lazy_pattern(r"[!&|()]|[^\s!&|()]+")
+_TOKEN: Final = lazy_pattern(r"[!&|()]|[^\s!&|()]++(?: ++[^\s!&|()]++)*+")
 _MAX_TOKENS: Final = 100
 
 

@@ -8,7 +8,12 @@ from typing import Final, NamedTuple
 
 from momlint.formats.filesystem import ContainerFiles
 from momlint.products.applications.files.invalid import hidden_addresses
-from momlint.products.applications.frameworks.defaults import channel_topics, client_defaults, failed_references
+from momlint.products.applications.frameworks.defaults import (
+    channel_topics,
+    failed_references,
+    with_defaults,
+    without_dependency,
+)
 from momlint.products.applications.frameworks.locations import FileLocation, FrameworkFiles
 from momlint.products.applications.frameworks.merging import OTHER_PROFILE, OTHER_SOURCE, MergedSettings
 from momlint.products.applications.frameworks.modules import Module, module_of
@@ -69,7 +74,7 @@ def _in_effect(launch: Launch, surroundings: Surroundings, recognised: _Recognis
     merged = MergedSettings(launch, framework, files)
     doubts = [*merged.doubts, *_launch_doubts(launch, framework, files)]
     if module and launch.service.built_from is None and not merged.states_profile:
-        doubts += _image_doubts(launch, framework, module, build)
+        doubts += _image_doubts(launch, framework, module, build, is_addressed=merged.overrides_own_key)
     doubt = next(iter(doubts), "")
     settings = [_graded(setting, doubt, launch) for setting in merged.settings()]
     for variable in ignored:
@@ -82,9 +87,12 @@ def _in_effect(launch: Launch, surroundings: Surroundings, recognised: _Recognis
         refused.append(refusal._replace(doubt=doubt or ("" if is_proved else "the application accepts this syntax")))
     if launch.is_complete and not doubt and not refused:
         refused += failed_references(merged, launch, surroundings)
-        for client in framework.clients:
-            if launch.service.built_from and re.search(client.dependency, build):
-                settings += client_defaults(client, settings, launch)
+        used = [client for client in framework.clients if re.search(client.dependency, build)]
+        if used and launch.service.built_from:
+            for client in framework.clients:
+                settings = (
+                    with_defaults(client, settings, launch) if client in used else without_dependency(client, settings)
+                )
     return ContainerSettings(settings, [*files.consulted], refused)
 
 
@@ -114,12 +122,14 @@ def _launch_doubts(launch: Launch, framework: Framework, files: FrameworkFiles) 
         yield "its start script replaces this value"
 
 
-def _image_doubts(launch: Launch, framework: Framework, module: Module, build: str) -> Iterator[str]:
-    """Yield the doubts about an image that only has the name of a module."""
+def _image_doubts(
+    launch: Launch, framework: Framework, module: Module, build: str, *, is_addressed: bool
+) -> Iterator[str]:
+    """Yield the doubts about an image that has the name of a module. `is_addressed` means that it gets its keys too."""
     plain = re.sub(r"[._-]", "", build).lower()
     if any(read_key(key).flat in plain for key in framework.profile_keys):
         yield OTHER_PROFILE
-    if launch.service.container.repository not in build:
+    if not is_addressed and launch.service.container.repository not in build:
         yield f"its image is not built from `{module.absolute_folder.rpartition('/')[2]}`"
 
 

@@ -1,0 +1,186 @@
+"""Tests which address a framework really uses, and what becomes of a file or value that it refuses."""
+
+import json
+import random
+
+import pytest
+
+from tests.support.evidence import client, compose, kafka
+from tests.support.repositories import check, codes, run, write
+
+pytestmark = pytest.mark.usefixtures("repository")
+
+ERROR, WARNING = ["MOM808 error"], ["MOM808 warning"]
+SERVERS = "spring.kafka.bootstrap-servers"
+RESOURCES = "till/src/main/resources"
+RABBITMQ = {"image": "rabbitmq:4.1"}
+YAML = "spring:\n  kafka:\n    bootstrap-servers: bus:9092\n"
+
+
+def spring(files, variables=None, broker=None, **service):
+    dependency = "spring-boot-starter-amqp" if broker else "spring-kafka"
+    write(files, RESOURCES)
+    write(
+        {
+            "till/pom.xml": f"<project>org.springframework:{dependency}</project>",
+            "till/Dockerfile": 'FROM eclipse-temurin:21\nENTRYPOINT ["java", "-jar", "app.jar"]\n',
+            "compose.yaml": compose(
+                bus=broker or kafka(), till={"build": "till", "environment": variables or {}, **service}
+            ),
+        }
+    )
+
+
+def dotnet(variables, sdk="Web"):
+    write(
+        {
+            "till/Till.csproj": f'<Project Sdk="Microsoft.NET.Sdk.{sdk}"/>',
+            "till/Dockerfile": 'FROM dotnet/aspnet:8.0\nENTRYPOINT ["dotnet", "Till.dll"]\n',
+            "till/appsettings.json": json.dumps({"RabbitMq": {"Host": "localhost"}}),
+            "till/appsettings.Docker.json": json.dumps({"RabbitMq": {"Host": "bus"}}),
+            "compose.yaml": compose(bus=RABBITMQ, till={"build": "till", "environment": variables}),
+        }
+    )
+
+
+def faults():
+    """Return the codes of the findings. The client must be in the census, and is proved only without a finding."""
+    report = check()
+    assert "till" in [entry.name for entry in report.verdict.census]
+    assert (report.verdict.status == "proved") == (not report.findings)
+    return codes(report)
+
+
+@pytest.mark.parametrize(
+    ("line", "variable", "expected"),
+    [
+        (f"{SERVERS}=${{KAFKA_BROKERS:localhost:9092}}", "KAFKA_BROKERS", []),
+        (f"{SERVERS}=${{KAFKA_BROKERS:localhost:9092}}", "KAFKA_BOOTSTRAP_SERVERS", WARNING),
+        (f"{SERVERS}=${{KAFKA_BROKERS}}", "UNUSED", WARNING),
+        (f"{SERVERS}=localhost:9092", "SPRING_KAFKA_BOOTSTRAPSERVERS", []),
+        (f"{SERVERS}=localhost:9092", "SPRINGKAFKA_BOOTSTRAP_SERVERS", WARNING),
+        (f"{SERVERS}=localhost:9092", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS", []),
+        ("server.port=8080", "SPRING_KAFKA_BOOTSTRAP_SERVER", WARNING),
+        ("server.port=8080", "KAFKA_BROKERS", []),
+        ("spring.kafka.consumer.bootstrap-servers=localhost:9092", "SPRING_KAFKA_BOOTSTRAP_SERVERS", WARNING),
+        (f"{SERVERS}=localhost", "SPRING_KAFKA_PRODUCER_BOOTSTRAP_SERVERS", WARNING),
+    ],
+)
+def test_a_variable_counts_only_where_spring_binds_it(line, variable, expected):
+    spring({"application.properties": line}, {variable: "bus:9092"})
+    assert faults() == expected
+
+
+@pytest.mark.parametrize(
+    ("place", "expected"), [("JAVA_TOOL_OPTIONS", []), ("JAVA_OPTS", WARNING), ("after the jar", WARNING)]
+)
+def test_java_without_a_shell_reads_only_its_own_options(place, expected):
+    files = {"application.properties": f"{SERVERS}=localhost:9092", "application-docker.yml": YAML}
+    option = "-Dspring.profiles.active=docker"
+    spring(files, **({"variables": {place: option}} if place.isupper() else {"command": [option]}))
+    assert faults() == expected
+
+
+@pytest.mark.parametrize(
+    ("variables", "sdk", "expected"),
+    [
+        ({"RABBITMQ__HOST": "bus"}, "Web", []),
+        ({"RabbitMq_Host": "bus"}, "Web", WARNING),
+        ({"RabbitMq:Host": "bus"}, "Web", []),
+        ({"ASPNETCORE_ENVIRONMENT": "Docker"}, "Web", []),
+        ({"ASPNETCOREENVIRONMENT": "Docker"}, "Web", WARNING),
+        ({"ASPNETCORE_ENVIRONMENT": "Docker"}, "Worker", WARNING),
+        ({"DOTNET_ENVIRONMENT": "Docker"}, "Worker", []),
+    ],
+)
+def test_dotnet_binds_only_its_own_spellings(variables, sdk, expected):
+    dotnet(variables, sdk)
+    assert faults() == expected
+
+
+@pytest.mark.parametrize(("virtual_host", "expected"), [("/", []), ("depot", WARNING)])
+def test_spring_uses_the_default_virtual_host(virtual_host, expected):
+    broker = RABBITMQ | {"environment": {"RABBITMQ_DEFAULT_VHOST": virtual_host}}
+    spring({"application.properties": "spring.rabbitmq.host=bus"}, broker=broker)
+    assert faults() == expected
+
+
+@pytest.mark.parametrize(("option", "expected"), [("", WARNING), ("enableServiceLinks: false,", [])])
+def test_a_service_fills_a_port_with_a_url(option, expected):
+    spring({"application-a.properties": "spring.rabbitmq.host=bus\nspring.rabbitmq.port=${BUS_PORT:5672}"})
+    container = "{name: till, image: acme/till, env: [{name: SPRING_PROFILES_ACTIVE, value: a}]}"
+    pod = f"apiVersion: v1\nkind: Pod\nmetadata: {{name: till}}\nspec: {{{option} containers: [{container}]}}\n"
+    broker = "apiVersion: rabbitmq.com/v1beta1\nkind: RabbitmqCluster\nmetadata: {name: bus}\nspec: {replicas: 1}\n"
+    write({"compose.yaml": "", "deploy/all.yaml": f"{broker}---\n{pod}"})
+    assert faults() == expected
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        ('"bus:9092"', ERROR),
+        ("http://bus:9092", []),
+        ("bus:9092 # inside Docker", ERROR),
+        ("bus", ERROR),
+        ("bus:9092, bus:9092,", []),
+        ("http://bus:9099", ERROR),
+    ],
+)
+def test_an_address_needs_the_grammar_of_kafka(value, expected):
+    spring({"application.properties": f"{SERVERS}={value}"})
+    assert faults() == expected
+
+
+@pytest.mark.parametrize(
+    ("files", "line"),
+    [
+        ({"application.yml": YAML + "spring:\n  main: {}\n"}, 4),
+        ({"application.yml": YAML, "application-docker.yml": "a:\n  b: 1\n   key: hunter2\n"}, 3),
+        ({"application.yml": YAML, "application-old.yml": "a: ["}, None),
+    ],
+)
+def test_a_file_that_spring_loads_must_be_valid(files, line):
+    spring(files, {"SPRING_PROFILES_ACTIVE": "docker"})
+    assert faults() == (ERROR if line else [])
+    assert [finding.span.start.line for finding in check().findings] == ([line] if line else [])
+    assert "hunter2" not in run("check")[1]
+
+
+def test_dotnet_refuses_a_repeated_key():
+    dotnet({})
+    write({"till/appsettings.json": '{"RabbitMq": {"Host": "bus",\n"host": "bus"}}'})
+    assert faults() == ERROR
+
+
+@pytest.mark.parametrize("value", ["amqp:/ann:hunter2@bus", "amqp://ann:hunter2@bus:5672shop"])
+def test_a_damaged_url_is_a_warning_without_its_password(value):
+    write({"compose.yaml": compose(bus=RABBITMQ, till=client(value, "BROKER"))})
+    assert faults() == WARNING
+    assert "hunter2" not in run("check")[1]
+
+
+MOUNTED = {
+    "config.yaml": "name: till\nkafka:\n  bootstrap_servers: bus:9099\n",
+    "config.json": '{\n"name": "till",\n"kafka": {"bootstrap_servers": "bus:9099"}\n}\n',
+    "config.toml": 'name = "till"\n[kafka]\nbootstrap_servers = "bus:9099"\n',
+    "config.ini": "[kafka]\nname = till\nbootstrap_servers =\n  bus:9099\n",
+    "config.properties": "name=till\nkafka.bootstrap.servers=bus:9099\n",
+    ".env": "NAME=till\nKAFKA_BOOTSTRAP_SERVERS=bus:9099\n",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", MOUNTED)
+def test_damage_neither_removes_a_client_nor_proves_it(name):
+    chance, text = random.Random(name), MOUNTED[name]
+    till = {"image": "acme/till", "volumes": [f"./{name}:/app/{name}"]}
+    write({"compose.yaml": compose(bus=kafka(), till=till), name: text})
+    assert faults() == ERROR
+    places = [index for index, character in enumerate(text) if character in '\n "{}[]=:,']
+    for _ in range(20):
+        place = chance.choice(places)
+        damaged = text[:place] + chance.choice(["", '"', "{", "]", "\t", text[place] * 2]) + text[place + 1 :]
+        write({name: damaged})
+        report = check()
+        assert "till" in [entry.name for entry in report.verdict.census], damaged
+        assert report.verdict.status != "proved", damaged
