@@ -3,6 +3,8 @@
 `observe` runs only the brokers, and appends each deployment and what arrived to a JSON Lines file. It skips the seeds
 that the file already has. `compare` runs only momlint on such a file. It exits with 1 if it finds a false alarm, or a
 false proof outside a named assumption. `run` does both for a deployment that you wrote.
+
+`spring` and `dotnet` edit a client. For them, `compare` exits with 1 for a false error or a client that disappears.
 """
 
 from __future__ import annotations
@@ -15,10 +17,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from tests.brokers.edits.comparison import FAULTS, Result, check, classify, describe, exits_with_1
+from tests.brokers.edits.client_comparison import ClientResult, client_results
+from tests.brokers.edits.client_container import CLIENT
+from tests.brokers.edits.comparison import FAULTS, Result, alarms, check, classify, describe, exits_with_1
 from tests.brokers.edits.records import Deployment, append_record, read_records
 
-_PRODUCTS = ("artemis", "kafka", "mosquitto", "nats", "rabbitmq")
+_PRODUCTS = ("artemis", "dotnet", "kafka", "mosquitto", "nats", "rabbitmq", "spring")
 _DISAGREEMENTS = FAULTS | {Result.ASSUMED}
 _AGREEMENTS = frozenset({Result.AGREED_ARRIVED, Result.AGREED_LOST})
 
@@ -36,6 +40,8 @@ def observe(product: str, seeds: list[int], output: Path, patience: float, *, ag
 
 def compare(records: Path, seeds: list[int] | None, *, verbose: bool) -> int:
     """Print each disagreement and the number of each result."""
+    if any(f"{CLIENT}/Dockerfile" in deployment.files for deployment, _ in read_records(records)):
+        return compare_clients(records, seeds, verbose=verbose)
     counts: Counter[Result] = Counter()
     exits: Counter[tuple[str, bool]] = Counter()
     for deployment, observation in read_records(records):
@@ -53,6 +59,27 @@ def compare(records: Path, seeds: list[int] | None, *, verbose: bool) -> int:
     for outcome in sorted({outcome for outcome, _ in exits}):
         print(f"exit 1 for {exits[outcome, True]} of {exits[outcome, True] + exits[outcome, False]}: {outcome}")
     return int(any(counts[result] for result in FAULTS))
+
+
+def compare_clients(records: Path, seeds: list[int] | None, *, verbose: bool) -> int:
+    """Print a line for each disagreement about an edited client, and the number of each result."""
+    counts: Counter[ClientResult] = Counter()
+    for deployment, observation in read_records(records):
+        if seeds is not None and deployment.seed not in seeds:
+            continue
+        report = check(deployment)
+        codes = " ".join(finding.code for finding in alarms(report)) or report.verdict.status
+        evidence = f"momlint: {codes}; client: {' '.join(observation.log)[:160]}"
+        for result in client_results(report, observation):
+            counts[result] += 1
+            if verbose or result not in {ClientResult.QUIET, ClientResult.CAUGHT}:
+                print(f"{result}: seed {deployment.seed} ({deployment.base}): {deployment.edit} [{evidence}]")
+    for result in ClientResult:
+        print(f"{counts[result]:5} {result}")
+    caught = counts[ClientResult.CAUGHT]
+    if breaking := caught + counts[ClientResult.MISSED]:
+        print(f"an error or warning for {caught} of {breaking} breaking edits ({caught / breaking:.0%})")
+    return int(counts[ClientResult.FALSE_ERROR] + counts[ClientResult.DISAPPEARED] > 0)
 
 
 def run(product: str, folder: Path) -> int:

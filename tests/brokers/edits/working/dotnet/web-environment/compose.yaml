@@ -1,0 +1,5 @@
+services:
+  till:
+    build: ./till
+    environment:
+      ASPNETCORE_ENVIRONMENT: Docker

@@ -1,0 +1,5 @@
+services:
+  till:
+    build: ./till
+    environment:
+      Kafka__ClientId: till

@@ -1,0 +1,5 @@
+services:
+  till:
+    build: ./till
+    environment:
+      - JAVA_OPTS=-Xmx256m -Dspring.profiles.active=docker

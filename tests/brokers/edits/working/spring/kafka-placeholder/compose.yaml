@@ -1,0 +1,5 @@
+services:
+  till:
+    build: ./till
+    environment:
+      KAFKA_BROKERS: kafka:9092

@@ -1,0 +1,5 @@
+services:
+  till:
+    build: ./till
+    environment:
+      JAVA_TOOL_OPTIONS: -Dbroker.host=rabbitmq
