@@ -5,7 +5,8 @@
 
 Each repository is copied first. The table gives CPU seconds, with child processes, for a check with an empty cache, for
 the hook after an edit of a source file, and for a check after an edit of a deployment. Each edit appends a blank line.
-`shop` is a cold check of tests/journeys/shop, timed beside each repository.
+`shop` is a cold check of tests/journeys/shop, timed beside each repository. `MB` is the peak memory of the cold check,
+but never less than that of this program.
 
 With --edits, it times nothing. It edits, adds, renames and deletes random files, and fails if a cached report differs
 from the uncached one.

@@ -15,7 +15,6 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.checks.certainty import doubt_about, doubted, graded
 from momlint.checks.client_addresses import Attempt, are_fixed, dialled_members
-from momlint.checks.client_problems import login_problem, permission_problem, unbound_problem, undeclared_problem
 from momlint.checks.hops.advertising import with_advertised
 from momlint.checks.hops.clients import blaming_port, judge_client
 from momlint.checks.hops.remote import Remotes
@@ -135,7 +134,11 @@ class _Judge:
         if session.transactional_id is not None:
             hop = hop._replace(transactional_id=self._name(application, session.transactional_id, account))
         hop = hop._replace(routing_keys=_routing_keys(owner, session, account))
-        self.problems += (unbound_problem(hop, key) for key in hop.routing_keys if key.is_missing and key.direction)
+        for key in hop.routing_keys:
+            if key.is_missing and key.direction:
+                from momlint.checks.client_problems import unbound_problem
+
+                self.problems.append(unbound_problem(hop, key))
         names = tuple(self._name(application, use, account) for use in session.uses)
         hop = self._with_account(hop._replace(names=names, options=session.options), session, account)
         if other_nodes := tuple(dict.fromkeys(other.node for other in others if other.node != account.node)):
@@ -222,6 +225,8 @@ class _Judge:
     def _refuse_login(self, hop: ClientHop, refusal: SessionRefusal, account: Account) -> ClientHop:
         """Return the hop with a broken login. Report that, unless the connection fails earlier."""
         if all(condition.standing is not Standing.BROKEN for condition in hop.conditions):
+            from momlint.checks.client_problems import login_problem
+
             self.problems.append(
                 graded(login_problem(hop, refusal, account), self._doubt_about(account), refusal.doubt)
             )
@@ -283,6 +288,8 @@ class _Judge:
         if use.kind == "queue" and account.inlet is not None:
             name = name._replace(inlet=account.inlet(use.name))
         if account.is_missing is not None and account.is_missing(use, application.is_observer):
+            from momlint.checks.client_problems import undeclared_problem
+
             problem = undeclared_problem(application, name, account)
             doubt = f"something outside these files declares the {name.kind}"
             if account.has_all_declarers and not application.is_observer:
@@ -296,6 +303,8 @@ class _Judge:
         }
         name = name._replace(may_read=_is_allowed(logins["reads"]), may_write=_is_allowed(logins["writes"]))
         if name.standing is Standing.BROKEN:
+            from momlint.checks.client_problems import permission_problem
+
             problem = permission_problem(application, name, account, logins)
             self.problems.append(graded(problem, self._doubt_about_right(name, account)))
         return name

@@ -28,7 +28,8 @@ def is_misspelling(host: str, name: str) -> bool:
 
 def misspelt_client_name(finding: Finding) -> tuple[str, str] | None:
     """Return the name in a client's setting that fails a requirement, and the required name."""
-    for part in phrases_in(finding.phrase):
+    copies = (copy for copy in (finding, *finding.repeats) if (copy.file, copy.span) == (finding.file, finding.span))
+    for part in (part for copy in copies for part in phrases_in(copy.phrase)):
         if FaultTrait.MISSPELT_NAME in fault_of(part).traits:
             written, meant = str(fields_of(part)["name"]), str(fields_of(part)["meant"])
             return (written, meant) if is_misspelling(written, meant) else None

@@ -109,7 +109,7 @@ _BRIEFLY: Final = {
     "existing-consumers": "JetStream consumers already exist",
     "nodes-joined": "nodes join before queues are declared",
     "orderly-restart": "brokers stop in an orderly way",
-    "persistent-messages": "publishers use persistent messages",
+    "persistent-messages": "messages are persistent",
     "racks-before-topics": "racks predate topics",
     "standby-backlog": "standbys deliver the backlog",
     "takeover-backlog": "standbys deliver the backlog",
@@ -128,7 +128,7 @@ _CLIENTS_BRIEFLY: Final[dict[str, str]] = {
     **dict.fromkeys(Unshown, "connect"),
     "client-group": "have permission",
     "client-acks": "use `acks=all`",
-    **dict.fromkeys(("client-writes", "client-reads"), "use the required topics"),
+    **dict.fromkeys(("client-writes", "client-reads"), "use these topics"),
     "client-confirms": "use confirms",
     "client-acknowledgement": "acknowledge",
 }

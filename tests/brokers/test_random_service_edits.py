@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize(
     ("product", "oracle", "seeds"),
-    [("spring", spring, range(3)), ("dotnet", dotnet, range(6, 10))],
+    [("spring", spring, range(4)), ("dotnet", dotnet, range(6, 10))],
     ids=["spring", "dotnet"],
 )
 def test_an_edit_gives_no_false_error(product: str, oracle: ModuleType, seeds: range) -> None:

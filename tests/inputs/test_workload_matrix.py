@@ -179,4 +179,4 @@ def test_a_jms_broker_serves_required_mqtt_clients_beside_its_own(name):
     write(compose(PRODUCTS[name].broker, PRODUCTS[name].client(), sensor, native))
     entry = "plant.heat: {publishers: [{client: sensor}], subscribers: [{client: till}]}"
     report = checked({"topology.yaml": f"momlint: 1\ndeployment: .\ntopics:\n  {entry}\n"})
-    assert (codes(report), outcomes(report, "client"), report.verdict.status) == ([], ["checked"] * 2, "proved")
+    assert (codes(report), outcomes(report, "client"), report.verdict.status) == ([], ["checked"] * 3, "proved")

@@ -41,7 +41,7 @@ def _durable(topology: Topology, *, has_restarts: bool) -> ProvedStatement:
     else:
         event = "the outage of any one link"
         conditions.append("brokers stay up")
-    conditions.append("topics retain the records" if topology.syntax == "kafka" else "queues have room")
+    conditions.append("records are kept" if topology.syntax == "kafka" else "queues have room")
     return ProvedStatement(f"durable route survives {event}", f"durable routes survive {event}", tuple(conditions))
 
 

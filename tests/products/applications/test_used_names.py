@@ -125,3 +125,13 @@ def test_a_dapr_component_is_in_the_census(volumes, expected):
     till = {"image": "daprio/daprd", "volumes": volumes}
     write({"dapr/events.yaml": yaml.safe_dump(component), "compose.yaml": compose(bus=kafka(), till=till)})
     assert [(entry.name, entry.outcome) for entry in check().verdict.census if entry.role == "client"] == [expected]
+
+
+def test_a_proof_assumes_a_routing_key_that_no_setting_shows():
+    def assumptions():
+        return {assumption.condition for assumption in check().verdict.assumptions}
+
+    shutil.copytree(TESTS / "journeys/bikes", ".", dirs_exist_ok=True)
+    assert "client-writes" not in assumptions()
+    write({"compose.yaml": Path("compose.yaml").read_text().replace("AMQP_ROUTING_KEY", "LABEL")})
+    assert "client-writes" in assumptions()

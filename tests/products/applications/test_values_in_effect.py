@@ -184,3 +184,10 @@ def test_damage_neither_removes_a_client_nor_proves_it(name):
         report = check()
         assert "till" in [entry.name for entry in report.verdict.census], damaged
         assert report.verdict.status != "proved", damaged
+
+
+@pytest.mark.parametrize("damage", ["\N{NO-BREAK SPACE}bus:9092", ""])
+def test_a_damaged_line_in_a_module_keeps_its_client(damage):
+    spring({"application.yml": YAML.replace(" bus:9092", damage)})
+    write({"till/pom.xml": "<project/>"})
+    assert ("till", "unread") in [(entry.name, entry.outcome) for entry in check().verdict.census]

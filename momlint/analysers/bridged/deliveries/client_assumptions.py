@@ -47,7 +47,7 @@ def _of_link(topic: Topic, end: ClientEnd, topology: Topology, names: ClientName
         yield from _of_access(standby)
     if end.role == "subscribers" and hop.protocol == "amqp" and not end.queue:
         yield "client-binding"
-    elif names.use(topic, end).naming is Naming.NOTHING:
+    elif names.use(topic, end).naming is Naming.NOTHING or _lacks_routing_key(topic, end):
         yield f"client-{end.direction}"
     if topic.durable:
         stated = {option.name for option in hop.options if option.direction == end.direction}
@@ -58,6 +58,13 @@ def _of_link(topic: Topic, end: ClientEnd, topology: Topology, names: ClientName
             yield "client-members"
         if _may_move_unchecked(end, topology):
             yield "client-failover"
+
+
+def _lacks_routing_key(topic: Topic, end: ClientEnd) -> bool:
+    """Return whether a requirement needs some keys of an exchange, and the publisher's settings show none."""
+    exchanges = [name.name for name in end.hop.names if name.kind == "exchange"]
+    takes_any_key = any(topic.filter == f"{exchange}.#" for exchange in exchanges)
+    return end.role == "publishers" and bool(exchanges) and not (takes_any_key or end.hop.routing_keys)
 
 
 def _of_access(end: ClientEnd) -> Iterator[str]:

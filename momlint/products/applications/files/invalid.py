@@ -39,7 +39,7 @@ def has_lost_address(file: File, values: Document, surroundings: Surroundings) -
     if not hosts or any(map(endpoint_of, settings_in(values, file.name))):
         return False
     key = rf"bootstrap.?servers?|(?:{'|'.join(key_table().markers)})[\W_]{{0,20}}(?:host|brokers?)"
-    code = re.sub(r"(?m)(?:^|\s)(?:[#;]|//).*", "", file.data.decode("latin-1").lower())
+    code = re.sub(r"(?m)(?:^|\s)(?:[#;]|//).*", "", file.data.decode(errors="replace").lower())
     return re.search(rf"(?:{key})\W{{0,20}}(?:{hosts})(?![a-z.-])", code) is not None
 
 

@@ -58,6 +58,7 @@ class MergedSettings:
         #: The spelling of the keys that select profiles and logins, by the key without separators.
         self.own_keys = {read_key(key).flat: key for key in (*framework.profile_keys, *client_keys)}
         self.doubts: list[str] = []
+        self.loaded: dict[File, None] = {}
         #: The loaded files that the framework refuses.
         self.refused: dict[File, RefusedSetting] = {}
         #: For each key, the position of the last active profile that prefixes it in the layers so far.
@@ -251,10 +252,13 @@ class MergedSettings:
     def _documents(self, location: FileLocation, profiles: Sequence[str], *, is_for_profile: bool) -> Iterator[Layer]:
         """Yield the documents of a file that apply. Only a value for a profile is final, since others are defaults."""
         framework, file = self._framework, self._files.open(location)
-        if file and (refusal := refusal_of(file, location.path, has_unique_keys=framework.has_unique_keys)):
+        if file is None:
+            return
+        self.loaded[file] = None
+        if refusal := refusal_of(file, location.path, has_unique_keys=framework.has_unique_keys):
             self.refused[file] = refusal
         try:
-            documents = documents_in(file, syntax_of(location.path)) if file else []
+            documents = documents_in(file, syntax_of(location.path))
         except UnreadableSettings:
             if file not in self.refused:
                 name = posixpath.basename(location.path)

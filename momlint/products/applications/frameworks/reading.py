@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from momlint.formats.filesystem import ContainerFiles
-from momlint.products.applications.files.invalid import hidden_addresses
+from momlint.products.applications.endpoints import endpoint_of
+from momlint.products.applications.files.invalid import has_lost_address, hidden_addresses
 from momlint.products.applications.frameworks.defaults import (
     channel_topics,
     failed_references,
@@ -20,7 +21,7 @@ from momlint.products.applications.frameworks.modules import Module, module_of
 from momlint.products.applications.frameworks.table import Framework, frameworks
 from momlint.products.applications.keys import read_key
 from momlint.products.applications.screening import may_name_broker
-from momlint.products.applications.settings import REWRITTEN, UNKNOWN, ClientSetting, ContainerSettings, Launch
+from momlint.products.applications.settings import REWRITTEN, UNKNOWN, Binding, ClientSetting, ContainerSettings, Launch
 from momlint.source.clients import Surroundings
 from momlint.source.values import join
 
@@ -93,7 +94,22 @@ def _in_effect(launch: Launch, surroundings: Surroundings, recognised: _Recognis
                 settings = (
                     with_defaults(client, settings, launch) if client in used else without_dependency(client, settings)
                 )
+    if not any(map(endpoint_of, settings)):
+        settings += [*_lost_addresses(settings, merged, launch, surroundings)]
     return ContainerSettings(settings, [*files.consulted], refused)
+
+
+def _lost_addresses(
+    settings: Sequence[ClientSetting], merged: MergedSettings, launch: Launch, surroundings: Surroundings
+) -> Iterator[ClientSetting]:
+    """Keep a client in the census if the value or the line of its address is damaged."""
+    for setting in settings:
+        unknown = setting._replace(value=setting.value._replace(value=UNKNOWN), is_built_in=True, is_final=False)
+        if setting.key.role in ("bootstrap", "host") and setting.binding is not Binding.STRAY and endpoint_of(unknown):
+            yield unknown._replace(doubt="it has no such client")
+    for file in merged.loaded:
+        if has_lost_address(file, {}, surroundings):
+            yield from hidden_addresses(file, file.name, launch)
 
 
 def _doubted_in_file(setting: ClientSetting, doubt: str) -> ClientSetting:
