@@ -101,6 +101,10 @@ class _Judge:
                 self.problems[position] = doubted(
                     self.problems[position], *self._pairing_doubts(application, session), doubt
                 )
+        for slip in application.slips:
+            problem = _settings_problem(application.owner, slip)
+            message = phrase("client-setting-slips", client=application.name, why=slip.why)
+            self.problems.append(replace(problem, message=message, data={"client": application.name}))
         return hops
 
     def _pairing_doubts(self, application: Application, session: ClientSession) -> list[str]:
@@ -316,10 +320,12 @@ def _condition(outcome: ConditionOutcome) -> ClientCondition:
 
 
 def _unusable(owner: Broker, fault: SettingsFault) -> ConditionOutcome:
-    problem = Problem("MOM808", fault.at.span, fault.why, fault.advice, file=owner.file_of(fault.at))
-    return ConditionOutcome(
-        Condition.CONNECT, Standing.BROKEN, fault.why, owner, fault.at, graded(problem, fault.doubt)
-    )
+    problem = _settings_problem(owner, fault)
+    return ConditionOutcome(Condition.CONNECT, Standing.BROKEN, fault.why, owner, fault.at, problem)
+
+
+def _settings_problem(owner: Broker, fault: SettingsFault) -> Problem:
+    return graded(Problem("MOM808", fault.at.span, fault.why, fault.advice, file=owner.file_of(fault.at)), fault.doubt)
 
 
 def _with_login_doubt(outcome: ConditionOutcome, doubt: str) -> ConditionOutcome:

@@ -87,6 +87,8 @@ class Application(NamedTuple):
     sessions: tuple[ClientSession, ...]
     #: Whether it only watches its names, as a scaler does. It then declares nothing, and gets no messages.
     is_observer: bool = False
+    #: The faults in its settings that need not stop a connection.
+    slips: tuple[SettingsFault, ...] = ()
 
 
 class AttachedApplications(NamedTuple):

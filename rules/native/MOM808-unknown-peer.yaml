@@ -325,7 +325,7 @@ kinds:
     title: A client cannot use one of its own settings
     severity: error
     why: >-
-      A settings file does not load, or an address is malformed. The application stops before it dials its broker.
+      A settings file does not load, a value is malformed, or the framework ignores a misspelt key.
     remedy: >-
       Correct the syntax. In a properties file, quotes and a comment after a value are part of that value.
     file: compose.yaml

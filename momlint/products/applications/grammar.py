@@ -16,7 +16,7 @@ from momlint.source.clients import ClientProtocol
 _SCHEME: Final = lazy_pattern(r"((?:amqp|mqtt)s?|nats)(?::/|//)")
 _DAMAGED_SCHEME: Final = lazy_pattern(r"(?:(?:amqp|mqtt)s?|nats)(?::/[^/]|//)")
 #: Slips that no usual notation has: a comment, a doubled colon, a letter in a port, and a reference without its ``$``.
-_DAMAGED: Final = lazy_pattern(r"\s#|^[^\[]*[g-z]\w*::\d+(?:/|$)|^[^\[?]*:\d+[A-Za-z]\w*(?:/|$)|^\{\w+:")
+_DAMAGED: Final = lazy_pattern(r"\s(?:#|//)|^[^\[]*[g-z]\w*::\d+(?:/|$)|^[^\[?]*:\d+[A-Za-z]\w*(?:/|$)|^\{\w+:")
 #: Something else replaces or evaluates such a value first.
 _UNFINISHED: Final = lazy_pattern(r"\$\w|\$[({].*[)}]|[%<@]|[{#]\{|\{\w+\}|^[A-Z_]+$|__|^ENC\(|^vault:")
 _CLEANS_VALUE: Final = "the application cleans the value first"

@@ -17,7 +17,7 @@ from momlint.network.protocols import Family
 from momlint.products.applications.collecting import settings_of
 from momlint.products.applications.containers import BrokerUsage, usages_of, without_shared_names
 from momlint.products.applications.options import StatedOption
-from momlint.products.applications.secrets import mark_logins, mark_secrets
+from momlint.products.applications.secrets import mark_refused, mark_secrets
 from momlint.products.applications.settings import (
     COMMAND,
     UNKNOWN,
@@ -60,7 +60,7 @@ def read_applications(
     ):
         if usages:
             mark_secrets(container_settings.settings, project.origins, [usage.dialling.at for usage in usages])
-            mark_logins([refusal.at for refusal in container_settings.refused], project.origins)
+            mark_refused(container_settings.refused, project.origins)
             applications.append(_of_container(project, service, usages, container_settings))
     for scaler in project.scalers:
         from momlint.products.applications.triggers import usage_of
@@ -118,16 +118,23 @@ def _of_container(
     sessions = tuple(
         _session(owner, usage, namespace)._replace(fault=_fault(owner, usage, collected.refused)) for usage in usages
     )
+    slips = tuple(_located(owner, refusal) for refusal in collected.refused if refusal.may_connect)
     place = owner.at(at)
     consulted = tuple(name for name in collected.files if name not in project.origins)
-    return Application(service.replica_of or service.name, owner.build(FAMILY, ("#",), consulted), place, sessions)
+    return Application(
+        service.replica_of or service.name, owner.build(FAMILY, ("#",), consulted), place, sessions, slips=slips
+    )
 
 
 def _fault(owner: BrokerBuilder, usage: BrokerUsage, refused: Sequence[RefusedSetting]) -> SettingsFault | None:
     for refusal in refused:
-        if refusal.protocol in (None, usage.dialling.protocol):
-            return SettingsFault(owner.at(refusal.at), refusal.why, refusal.advice, refusal.doubt)
+        if not refusal.may_connect and refusal.protocol in (None, usage.dialling.protocol):
+            return _located(owner, refusal)
     return None
+
+
+def _located(owner: BrokerBuilder, refusal: RefusedSetting) -> SettingsFault:
+    return SettingsFault(owner.at(refusal.at), refusal.why, refusal.advice, refusal.doubt)
 
 
 def _transactional_id(owner: BrokerBuilder, setting: ClientSetting | None) -> ApplicationUse | None:

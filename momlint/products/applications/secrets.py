@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from momlint.products.applications.endpoints import logins_in
-from momlint.products.applications.settings import ClientSetting
+from momlint.products.applications.settings import ClientSetting, RefusedSetting
 from momlint.source.credentials import MIN_VALUE, mark, mark_written
 from momlint.source.decoding import Text
 from momlint.source.origin import Origin, Sourced
@@ -27,11 +27,12 @@ def mark_secrets(
     _mark_neighbours([setting for setting in settings if setting.document], addresses, origins)
 
 
-def mark_logins(malformed: Sequence[Sourced], origins: Mapping[str, Origin]) -> None:
-    """Mark all that precedes the host in addresses that cannot be parsed."""
-    for address in malformed:
-        if login := address.value.rpartition("@")[0]:
-            _mark(login, address, origins)
+def mark_refused(refused: Sequence[RefusedSetting], origins: Mapping[str, Origin]) -> None:
+    """Mark all that precedes the host of a malformed address, and the whole value of a misspelt password key."""
+    for refusal in refused:
+        value = refusal.at.value
+        if secret := value if refusal.is_secret else value.rpartition("@")[0]:
+            _mark(secret, refusal.at, origins)
 
 
 def _mark_neighbours(

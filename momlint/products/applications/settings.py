@@ -50,6 +50,9 @@ class RefusedSetting(NamedTuple):
     advice: str
     doubt: str = ""
     protocol: ClientProtocol | None = None
+    #: Whether the connection is still checked, because the fault may only concern a name or a login.
+    may_connect: bool = False
+    is_secret: bool = False
 
 
 class ClientSetting(NamedTuple):

@@ -191,3 +191,26 @@ def test_a_damaged_line_in_a_module_keeps_its_client(damage):
     spring({"application.yml": YAML.replace(" bus:9092", damage)})
     write({"till/pom.xml": "<project/>"})
     assert ("till", "unread") in [(entry.name, entry.outcome) for entry in check().verdict.census]
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("spring.rabbitmq.template.routingKey=sold", []),
+        ("spring.rabbitmq.template.rduting-key=sold", WARNING),
+        ("springrabbitmq.template.exchange=sales", WARNING),
+        ("spring.rabbitmq.template.exchange='sales'", WARNING),
+        ("spring.rabbitmq.pasword=hunter2", WARNING),
+        ("spring.rabbitmq.template.exchanges=sales\nshop.all=${spring.rabbitmq.template.exchanges}", []),
+    ],
+)
+def test_a_slip_in_a_key_of_spring_is_a_warning(line, expected):
+    spring({"application.properties": f"spring.rabbitmq.host=bus\n{line}"}, broker=RABBITMQ)
+    assert faults() == expected
+    assert "hunter2" not in run("check")[1]
+
+
+def test_dotnet_refuses_an_empty_file():
+    dotnet({"RabbitMq__Host": "bus"})
+    write({"till/appsettings.json": "\n"})
+    assert faults() == ERROR

@@ -73,20 +73,23 @@ def syntax_error(file: File, syntax: str, has_unique_keys: bool) -> Invalid | No
         if syntax in (".yml", ".yaml"):
             _yaml(source, unique_keys=has_unique_keys)
         elif syntax == ".json":
-            json_document(source.whole(), unique_keys=has_unique_keys)
+            json_document(source.whole(), is_strict=has_unique_keys)
     except Invalid as error:
         if reason_of(error.why) in ("not-yaml", "not-json", "key-twice"):
             return Invalid(error.at._replace(source=source), error.why)
     return None
 
 
-def json_document(text: Scalar, *, unique_keys: bool = False) -> Document:
-    """Flatten JSON that may have comments and trailing commas. May raise `Invalid`."""
+def json_document(text: Scalar, *, is_strict: bool = False) -> Document:
+    """Flatten JSON that may have comments and trailing commas. May raise `Invalid`.
+
+    If it `is_strict`, it refuses an empty text and a repeated key, as .NET does.
+    """
     from momlint.source.json_values import parse_json
 
     strict = _TRAILING_COMMA.sub(_blanked, _JSON_COMMENT.sub(_blanked, text.value))
-    document = _document(parse_json(text._replace(value=strict))) if strict.strip() else {}
-    if unique_keys and (repeated := _repeated_key(strict)):
+    document = _document(parse_json(text._replace(value=strict))) if strict.strip() or is_strict else {}
+    if is_strict and (repeated := _repeated_key(strict)):
         raise Invalid(Scalar("", text.source, *repeated.span(1)), phrase("key-twice", key=repeated[1].strip('"')))
     return document
 

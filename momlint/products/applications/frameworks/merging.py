@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple, TypeAlias
 
 from momlint.base.loading import lazy_pattern
@@ -84,16 +85,27 @@ class MergedSettings:
         """Return whether a variable or a flag replaces a bound key of the files."""
         return any(bound_key(flat)[0] for flat in self._stated.keys() & self._in_files.keys())
 
+    @cached_property
+    def referenced(self) -> set[str]:
+        """Return the keys, without separators, that a placeholder refers to."""
+        return {
+            read_key(name).flat
+            for setting in self._effective.values()
+            for name in REFERENCED_NAME.findall(setting.text)
+        }
+
+    def unbound(self) -> Iterator[tuple[ClientSetting, str]]:
+        """Yield each variable or flag that fails to replace another value of a file, with that value's key."""
+        for setting in self._misspelt:
+            declared = self._in_files[setting.key.flat]
+            if declared.text != setting.text:
+                yield setting, declared.name
+
     def settings(self) -> Iterator[ClientSetting]:
         """Yield the effective settings of all sources. A superseded one is empty."""
         framework, references = self._framework, References(self._launch, self._effective)
         superseding = (keys for key, keys in framework.superseded.items() if self._text(key, self._effective))
         superseded = {read_key(key).flat for keys in superseding for key in keys}
-        referenced = {
-            read_key(name).flat
-            for setting in self._effective.values()
-            for name in REFERENCED_NAME.findall(setting.text)
-        }
         yield from (setting._replace(document="", binding=Binding.STRAY) for setting in self._misspelt)
         for flat, setting in self._effective.items():
             if flat in superseded:
@@ -103,7 +115,7 @@ class MergedSettings:
             spelled = setting._replace(key=self._in_files.get(flat, setting).key)
             if flat in self._in_files and framework.reads_declared_keys:
                 spelled = spelled._replace(binding=Binding.DECLARED)
-            elif flat not in self._in_files and flat not in referenced and not self._is_own_key(setting):
+            elif flat not in self._in_files and flat not in self.referenced and not self._is_own_key(setting):
                 spelled = spelled._replace(binding=Binding.STRAY)
             if setting.document == COMMAND:
                 spelled = spelled._replace(document="", is_final=setting.is_literal)

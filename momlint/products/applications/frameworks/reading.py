@@ -18,6 +18,7 @@ from momlint.products.applications.frameworks.defaults import (
 from momlint.products.applications.frameworks.locations import FileLocation, FrameworkFiles
 from momlint.products.applications.frameworks.merging import OTHER_PROFILE, OTHER_SOURCE, MergedSettings
 from momlint.products.applications.frameworks.modules import Module, module_of
+from momlint.products.applications.frameworks.slips import slips_in
 from momlint.products.applications.frameworks.table import Framework, frameworks
 from momlint.products.applications.keys import read_key
 from momlint.products.applications.screening import may_name_broker
@@ -88,6 +89,7 @@ def _in_effect(launch: Launch, surroundings: Surroundings, recognised: _Recognis
         refused.append(refusal._replace(doubt=doubt or ("" if is_proved else "the application accepts this syntax")))
     if launch.is_complete and not doubt and not refused:
         refused += failed_references(merged, launch, surroundings)
+        refused += slips_in(settings, merged, framework)
         used = [client for client in framework.clients if re.search(client.dependency, build)]
         if used and launch.service.built_from:
             for client in framework.clients:

@@ -82,6 +82,8 @@ class Framework(NamedTuple):
     reads_declared_keys: bool = False
     #: The `profile_keys` that have no effect if the build file matches a pattern.
     ignored_profile_keys: Mapping[str, str] = {}
+    #: The keys whose spelling is checked, each with a pattern for its values.
+    checked_keys: Mapping[str, str] = {}
     clients: Sequence[FrameworkClient] = ()
     #: A pattern for ``key=value`` that declares a channel. Its topic is the group ``name``, unless one is stated.
     channel: str = ""
