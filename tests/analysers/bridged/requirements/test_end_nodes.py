@@ -47,7 +47,8 @@ def test_a_right_is_not_a_use(protocol: str, direction: str) -> None:
     project = Project(protocol)
     client = project.shop if direction == "writes" else project.books
     key, name = getattr(project.product, direction)
-    assert f"client-{direction}" not in assumed(project)
+    lacks_routing_key = (protocol, direction) == ("amqp", "writes")
+    assert (f"client-{direction}" in assumed(project)) == lacks_routing_key
 
     client[key] = name.replace("orders", "order")
     report = checked(project)
