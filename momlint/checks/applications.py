@@ -291,7 +291,8 @@ class _Judge:
         name = name._replace(declared_at=account.declared.get(use.kind, {}).get(use.name))
         if use.kind == "queue" and account.inlet is not None:
             name = name._replace(inlet=account.inlet(use.name))
-        if account.is_missing is not None and account.is_missing(use, application.is_observer):
+        is_missing = account.is_missing is not None and account.is_missing(use, application.is_observer)
+        if is_missing or (account.lacks_creator is not None and account.lacks_creator(use)):
             from momlint.checks.client_problems import undeclared_problem
 
             problem = undeclared_problem(application, name, account)
@@ -299,6 +300,7 @@ class _Judge:
             if account.has_all_declarers and not application.is_observer:
                 doubt = self._doubt_about_right(name, account)
             self.problems.append(graded(problem, doubt))
+        if is_missing:
             return name._replace(is_missing=True)
         if account.right is None or application.is_observer:  # Watching a name needs no right to read or write it.
             return name

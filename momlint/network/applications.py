@@ -126,6 +126,8 @@ class Account(NamedTuple):
     declared: Mapping[NameKind, Mapping[str, Location]] = {}
     #: Returns whether an undeclared name certainly never exists. Its second argument is `Application.is_observer`.
     is_missing: Callable[[ApplicationUse, bool], bool] | None = None
+    #: Returns whether no user in the files may create an undeclared name. An operator may still have created it.
+    lacks_creator: Callable[[ApplicationUse], bool] | None = None
     #: Whether the files show every user who could declare a name.
     has_all_declarers: bool = False
     #: Returns whether a binding of an exchange matches a key, or None if the key does not decide that.

@@ -84,13 +84,13 @@ class _Cluster:
         if authoriser.kind in ("none", "other") or authoriser.may_exempt(user.principal) or not user.is_exact:
             return Account(self._name, user.name)
         return self._account_of(user)._replace(
-            right=partial(self._right, user), is_missing=partial(self._is_missing, user), doubt=self._doubt
+            right=partial(self._right, user), lacks_creator=partial(self._lacks_creator, user), doubt=self._doubt
         )
 
-    def _is_missing(self, user: KafkaPrincipal, use: ApplicationUse, is_observer: bool) -> bool:
+    def _lacks_creator(self, user: KafkaPrincipal, use: ApplicationUse) -> bool:
         """Return whether a user may write to a topic that no file declares and that nobody may create."""
         authoriser, name = self._users.authoriser, use.name or ""
-        if is_observer or (use.kind, use.direction) != ("topic", "writes") or name in self._topics:
+        if (use.kind, use.direction) != ("topic", "writes") or name in self._topics:
             return False
         if authoriser.kind != "acls" or authoriser.allows_unlisted is not False or authoriser.super_users:
             return False
