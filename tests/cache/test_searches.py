@@ -28,6 +28,7 @@ def every_search_is_stored(monkeypatch):
     monkeypatch.setattr("momlint.cache.results.MIN_RULED_OUT", 1)
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("file", ["app/main.go", "app/prices.json", "tools/lint.sh"])
 def test_an_edit_that_changes_no_answer_invalidates_nothing(check, file):
     write(APPLICATION)
