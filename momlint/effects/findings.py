@@ -14,7 +14,7 @@ from momlint.effects.table import kinds
 from momlint.effects.wording import describe, remedy
 from momlint.findings import Problem, Related, Severity
 
-__all__ = ["CODES", "describe", "locate", "needs_uses", "problems_of"]
+__all__ = ["CODES", "describe", "locate", "needs_uses", "not_compared", "problems_of"]
 
 CODES = {
     ChangeEffect.RECREATED: "MOM841",
@@ -57,6 +57,13 @@ def problems_of(
         problems.append(problem)
     # The environments of one root module often have the same change.
     return [*{(problem.file, problem.span, problem.message): problem for problem in problems}.values()]
+
+
+def not_compared(noun: str, name: str, at: Location, advice: str) -> Problem:
+    """Return the note that names an edited input which the comparison cannot read, such as a submodule."""
+    message = phrase("change-not-compared", subject=phrase("change-subject", noun=noun, name=name))
+    data = {"effect": ChangeEffect.UNCHECKED.value, "name": name, "address": name}
+    return Problem(CODES[ChangeEffect.UNCHECKED], at.span, message, advice, file=at.file, data=data)
 
 
 def locate(change: Change) -> Location:
