@@ -1,10 +1,11 @@
-"""Shares a RabbitMQ node, and groups the broker tests for `pytest -n 2 --dist loadgroup`."""
+"""Shares a RabbitMQ node and a control plane, and groups the broker tests for `pytest -n 2 --dist loadgroup`."""
 
 from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 
+from tests.brokers.control_plane import control_plane
 from tests.brokers.rabbitmq import server
 
 #: The files that must run in one process. Each other file is a group of its own.
@@ -22,7 +23,9 @@ _GROUPS = {
 def pytest_collection_modifyitems(items):
     """Keep the tests that share brokers together."""
     for item in items:
-        if item.path.parent == Path(__file__).parent:
+        if "shared_plane" in item.fixturenames:
+            item.add_marker(pytest.mark.xdist_group("control-plane"))
+        elif item.path.parent == Path(__file__).parent:
             item.add_marker(pytest.mark.xdist_group(_GROUPS.get(item.path.stem, item.path.stem)))
 
 
@@ -39,3 +42,16 @@ def rabbit(shared_rabbit):
     for vhost in shared_rabbit.ask("GET", "vhosts"):
         shared_rabbit.ask("DELETE", f"vhosts/{quote(vhost['name'], safe='')}")
     shared_rabbit.load({"vhosts": [{"name": "/"}]})
+
+
+@pytest.fixture(scope="session")
+def shared_plane(tmp_path_factory):
+    with control_plane(tmp_path_factory.mktemp("kubernetes")) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def plane(shared_plane):
+    """Lend a Kubernetes control plane to a test, and empty it afterwards."""
+    yield shared_plane
+    shared_plane.clear()

@@ -58,11 +58,11 @@ class Sandbox:
 
     def start(self, service: str, command: Sequence[str], **options: Any) -> subprocess.Popen[str]:
         """Start a process in a container. `options` are those of `subprocess.Popen`."""
-        enter = [*_enter(self._holders[service]), "--mount", "--uts", program("chroot"), str(self._root)]
+        enter = [*enter_namespace(self._holders[service]), "--mount", "--uts", program("chroot"), str(self._root)]
         return self._spawn([*enter, program("setpriv"), "--pdeathsig", "KILL", *command], **options)
 
     def _create(self, service: Service, shared: Sequence[Path]) -> None:
-        unshare = [*_enter(self._outer), program("unshare"), "--net", "--mount", "--uts"]
+        unshare = [*enter_namespace(self._outer), program("unshare"), "--net", "--mount", "--uts"]
         holder = self._hold(unshare, [["hostname", _host_name(service)], *self._mounts(shared)])
         self._holders[service.name] = holder
         outside, inside = [], ["link set lo up"]
@@ -113,7 +113,7 @@ class Sandbox:
 
     def _configure(self, holder: int, ip_commands: Sequence[str]) -> None:
         batch = "".join(f"{command}\n" for command in ip_commands)
-        command = [*_enter(holder), program("ip"), "-batch", "-"]
+        command = [*enter_namespace(holder), program("ip"), "-batch", "-"]
         subprocess.run(command, input=batch, text=True, check=True, timeout=HANG_SECONDS)
 
     def _spawn(self, command: Sequence[str], **options: Any) -> subprocess.Popen[str]:
@@ -133,7 +133,8 @@ def outer_namespace() -> list[str]:
     return command
 
 
-def _enter(holder: int) -> list[str]:
+def enter_namespace(holder: int) -> list[str]:
+    """Return the command that runs a program in the user and network namespaces of the process `holder`."""
     return [program("nsenter"), "--target", str(holder), "--user", "--preserve-credentials", "--net"]
 
 
