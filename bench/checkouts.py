@@ -4,7 +4,8 @@
     python -m bench.checkouts --edits 20 REPOSITORY...
 
 Each repository is copied first. The table gives CPU seconds, with child processes, for a check with an empty cache, for
-the hook after an edit of a source file, and for a check after an edit of a deployment. Each edit appends a blank line.
+the hook after an edit of a source file and after adding a copy of it, and for a check after an edit of a deployment.
+Each edit appends a blank line.
 `shop` is a cold check of tests/journeys/shop, timed beside each repository. `MB` is the peak memory of the cold check,
 but never less than that of this program.
 
@@ -94,6 +95,9 @@ def time_version(version: Path, repository: Path, cache: Path, edited: tuple[Pat
         measure(version, repository, cache, *hook)
         source.write_bytes(source.read_bytes() + b"\n")
         columns["unrelated"] = measure(version, repository, cache, *hook).seconds
+        added = shutil.copy(source, source.with_name(f"added-{source.name}"))
+        columns["added"] = measure(version, repository, cache, *hook).seconds
+        os.unlink(added)
         deployment.write_bytes(deployment.read_bytes() + b"\n")
         columns["edited"] = measure(version, repository, cache, *_CHECK).seconds
         columns["deployments"] = json.loads(cold.output)["summary"]["deployments"]

@@ -24,10 +24,14 @@ def may_match(pattern: str | bytes, lowered: bytes) -> bool:
     return _has(_needs_of(pattern), lowered)
 
 
+def matches(pattern: bytes, data: bytes) -> bool:
+    """Return whether a pattern matches a part of `data`."""
+    return may_match(pattern, data.lower()) and re.search(pattern, data) is not None
+
+
 def has_match(pattern: str, data: bytes) -> bool:
     """Return whether a pattern matches the content of a file, which may be UTF-16."""
-    data = data.replace(b"\0", b"")
-    return may_match(pattern, data.lower()) and re.search(pattern.encode(), data) is not None
+    return matches(pattern.encode(errors="surrogateescape"), data.replace(b"\0", b""))
 
 
 def _has(needs: _Needs, lowered: bytes) -> bool:

@@ -56,6 +56,11 @@ class Recording:
         #: The same from an earlier run, and the stamps that those files had.
         self.earlier_ruled_out: dict[str, set[str]] = {}
         self.earlier_stamps: dict[str, Stamp] = {}
+        #: The searches by name and content, each as a `momlint.base.screening.NameTest` and a pattern. Without a
+        #: pattern, it counts only which files pass the test.
+        self.searches: set[tuple[str, str]] = set()
+        #: The number of files that may be added before a search reaches its limit.
+        self.spare_names = sys.maxsize
         #: Whether the result depends only on what is recorded.
         self.is_complete = True
         #: Whether an answer has changed during the run.
@@ -105,6 +110,8 @@ class Recording:
         self.uses.update(other.uses)
         for question, files in other.ruled_out.items():
             self.ruled_out.setdefault(question, set()).update(files)
+        self.searches |= other.searches
+        self.spare_names = min(self.spare_names, other.spare_names)
         self.has_conflict |= other.has_conflict
         self.is_complete &= other.is_complete
 
@@ -248,6 +255,18 @@ def note_search(path: str) -> None:
     """State that a folder was listed only to search for inputs, or that a file was read only to find it unrelated."""
     if recording := Recording.running:
         recording.uses[recording.name_of(path)] -= 1
+
+
+def note_use(file: str) -> None:
+    """State that the run depends on the content of a file, after a call of `note_search`."""
+    if recording := Recording.running:
+        recording.uses[recording.name_of(file)] += 1
+
+
+def note_spare_names(count: int) -> None:
+    """State that a search would stop after `count` more names."""
+    if recording := Recording.running:
+        recording.spare_names = min(recording.spare_names, count)
 
 
 def note_ruled_out(file: str, question: str) -> None:

@@ -6,17 +6,79 @@ nothing. A later run does not open them while they are unchanged.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import contextlib
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TypeAlias
 
 from momlint.base.access import Access, read_regular
 from momlint.base.literals import has_match
 from momlint.base.progress import announce
 from momlint.base.read_cache import keep_content, kept_content, once_per_run
-from momlint.base.recording import note_ruled_out, note_search, was_ruled_out
+from momlint.base.recording import Recording, note_ruled_out, note_search, note_use, was_ruled_out
 
 #: A pure function of an argument and a file's content. `momlint.cache.evidence` must know it.
 ContentTest: TypeAlias = Callable[[str, bytes], bool]
+
+
+class NameTest:
+    """Marks a top-level, pure function of a file's base name. The cache repeats it on each added or removed file."""
+
+    def __init__(self, function: Callable[[str], bool]) -> None:
+        self.accepts = function
+        self._name = f"{function.__module__}:{function.__name__}"
+
+    def note(self, pattern: str | bytes = b"") -> None:
+        """State that the run depends on which files pass the test, and match a pattern in their path or content.
+
+        The cache stores the pattern, so it must hold no secret.
+        """
+        if Recording.running:
+            encoded = pattern.encode() if isinstance(pattern, str) else pattern
+            Recording.running.searches.add((self._name, encoded.decode("latin-1")))
+
+
+class SearchedFiles(Mapping[str, bytes]):
+    """The contents of the readable `files`, which all pass the test `names`. Many searches share them.
+
+    A run depends on a content only if it is looked up, or if a search returns it.
+    """
+
+    def __init__(self, files: Iterable[str], names: NameTest, access: Access) -> None:
+        self._names = names
+        self._contents: dict[str, bytes] = {}
+        for file in files:
+            with contextlib.suppress(OSError):  # Discovery reports an unreadable input.
+                access.check(file)
+                replacement = access.content_instead(file)
+                self._contents[file] = _searched_content(file, access.most) if replacement is None else replacement
+
+    def __getitem__(self, file: str) -> bytes:
+        data = self._contents[file]
+        note_use(file)
+        return data
+
+    def __contains__(self, file: object) -> bool:
+        return file in self._contents
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._contents)
+
+    def __len__(self) -> int:
+        return len(self._contents)
+
+    def search(self, pattern: bytes, matches: Callable[[bytes], object]) -> dict[str, bytes]:
+        """Return the contents that `matches` accepts. It must accept no UTF-8 text that the pattern does not match."""
+        self._names.note(pattern)
+        return {file: self[file] for file, data in self._contents.items() if matches(data)}
+
+
+@once_per_run
+def _searched_content(file: str, max_bytes: int) -> bytes:
+    data = kept_content(file)
+    if data is None or len(data) > max_bytes:
+        data = read_regular(file, max_bytes)
+        note_search(file)
+    return data
 
 
 def read_if(test: ContentTest, argument: str, file: str, access: Access) -> bytes | None:

@@ -14,9 +14,12 @@ from hashlib import file_digest
 from typing import Any, TypedDict
 
 from momlint.base.access import open_regular, read_regular
+from momlint.base.literals import matches
 from momlint.base.loading import load
 from momlint.base.recording import Recording, answer_to, listing_of, stamp_of
+from momlint.base.screening import NameTest
 from momlint.inputs.discovery.discover import IS_INPUT, is_unrelated
+from momlint.source.utf8 import as_utf8
 
 _CONTENT_TESTS = {
     "has_match": "momlint.base.literals:has_match",
@@ -35,8 +38,11 @@ class CacheEvidence(TypedDict):
     screened: dict[str, list[str]]
     #: The entries of each listed folder.
     folders: dict[str, dict[str, int]]
-    #: The folders that were listed only by the search. They may gain and lose unrelated files.
+    #: The folders that were listed only by searches. They may gain and lose the files that no search finds.
     searched: list[str]
+    #: See `Recording`.
+    searches: list[tuple[str, str]]
+    spare_names: int
     #: Each query with its arguments, and then its answer.
     answers: list[list[Any]]
 
@@ -45,7 +51,16 @@ def evidence_of(recording: Recording, max_bytes: int) -> CacheEvidence | None:
     """Return what a finished run depends on, or None if that is unknown or has changed during the run."""
     if not recording.is_complete or recording.has_conflict:
         return None
-    evidence = CacheEvidence(files={}, unrelated={}, screened={}, folders=recording.folders, searched=[], answers=[])
+    evidence = CacheEvidence(
+        files={},
+        unrelated={},
+        screened={},
+        folders=recording.folders,
+        searched=[],
+        searches=sorted(recording.searches),
+        spare_names=recording.spare_names,
+        answers=[],
+    )
     evidence["searched"] += (folder for folder in recording.folders if not recording.uses[folder])
     for file, stamp in recording.files.items():
         if not recording.uses[file]:
@@ -68,9 +83,9 @@ def has_held_still(recording: Recording) -> bool:
     """Return whether the file system was the same for all steps of a finished run."""
     if recording.has_conflict:
         return False
-    if any(stamp_of(file) != stamp for file, stamp in recording.files.items() if recording.uses[file]):
+    if any(stamp_of(file) != stamp for file, stamp in recording.files.items() if stamp or recording.uses[file]):
         return False
-    return all(listing_of(folder) == entries for folder, entries in recording.folders.items() if recording.uses[folder])
+    return all(listing_of(folder) == entries for folder, entries in recording.folders.items())
 
 
 def _is_implied(file: str, evidence: CacheEvidence) -> bool:
@@ -86,6 +101,8 @@ def is_current(evidence: CacheEvidence, max_bytes: int) -> bool:
             return False
     edited = {file for file, stamp in evidence["unrelated"].items() if list(stamp_of(file) or ()) != stamp}
     if not all(is_unrelated(file, max_bytes) for file in filter(os.path.exists, edited)):
+        return False
+    if any(_is_found_by_content(file, evidence, max_bytes) for file in edited):
         return False
     for question, files in evidence["screened"].items():
         if not all(_fails_test(file, question, max_bytes) for file in edited.intersection(files)):
@@ -108,12 +125,41 @@ def _fails_test(file: str, question: str, max_bytes: int) -> bool:
         return False  # The new run decides whether the error matters.
 
 
+def _is_found_by_content(file: str, evidence: CacheEvidence, max_bytes: int) -> bool:
+    """Return whether a search with a pattern may find a file that was edited, added or removed."""
+    searches = [(test, pattern.encode("latin-1")) for test, pattern in evidence["searches"] if pattern]
+    try:
+        data = read_regular(file, max_bytes)
+    except OSError:
+        return any(_has_wanted_name(file, test) for test, _ in evidence["searches"])
+    # The searches differ in how they decode a text.
+    forms = {data, data.replace(b"\0", b""), as_utf8(data)}
+    # The test comes last, because it imports its reader.
+    return any(
+        any(matches(pattern, form) for form in forms) and _has_wanted_name(file, test) for test, pattern in searches
+    )
+
+
+def _is_found_by_name(file: str, evidence: CacheEvidence) -> bool:
+    """Return whether a search may find a file by its path alone."""
+    paths = [os.fsencode(file), os.fsencode(os.path.abspath(file))]
+    return any(
+        any(matches(pattern.encode("latin-1"), path) for path in paths) and _has_wanted_name(file, test)
+        for test, pattern in evidence["searches"]
+    )
+
+
+def _has_wanted_name(file: str, test_name: str) -> bool:
+    test = load(test_name) if test_name.startswith(("momlint.formats.", "momlint.products.")) else None
+    return not isinstance(test, NameTest) or test.accepts(os.path.basename(file))
+
+
 def _are_folders_current(evidence: CacheEvidence, max_bytes: int) -> bool:
     """Return whether each folder lists the same entries as before.
 
-    A searched folder may also have gained or lost regular files that are unrelated and not hidden.
+    A searched folder may also have gained or lost regular files that are not hidden, and that no search finds.
     """
-    searched = set(evidence["searched"])
+    searched, spare_names = set(evidence["searched"]), evidence["spare_names"]
     for folder, recorded in evidence["folders"].items():
         current = listing_of(folder)
         if current == recorded:
@@ -124,6 +170,9 @@ def _are_folders_current(evidence: CacheEvidence, max_bytes: int) -> bool:
                 return False
             file = os.path.join(folder, name).removeprefix("./")
             if not (is_unrelated(file, max_bytes) if name in current else _was_unrelated(file, evidence)):
+                return False
+            spare_names -= 1
+            if spare_names <= 0 or _is_found_by_name(file, evidence) or _is_found_by_content(file, evidence, max_bytes):
                 return False
     return True
 

@@ -12,7 +12,7 @@ from typing import Generic, TypeVar
 from momlint.base.access import Access
 from momlint.base.loading import lazy_pattern
 from momlint.base.read_cache import Parsed
-from momlint.base.screening import read_if_matching
+from momlint.base.screening import NameTest, read_if_matching
 from momlint.base.tracing import note_queries, untraced
 from momlint.formats import unread
 from momlint.formats.filesystem import files_below, root_of
@@ -61,7 +61,7 @@ def files_matching_below(top: str, access: Access, pattern: str) -> Mapping[str,
     The search skips documents and excluded files.
     """
     found, search = {}, re.compile(pattern.encode()).search
-    for file in files_below(top, _may_call, access.excludes):
+    for file in files_below(top, _may_call, access.excludes, matching=pattern):
         # Discovery reports an unreadable input, and a link that leaves the root is never opened.
         with contextlib.suppress(OSError):
             data = access.read(file) if search(os.fsencode(file)) else read_if_matching(pattern, file, access)
@@ -77,6 +77,7 @@ def assignments(name: str, text: str) -> list[str]:
     )
 
 
+@NameTest
 @lru_cache(maxsize=1 << 14)
 def _may_call(name: str) -> bool:
     name = name.lower()

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import errno
-import math
 import os
 import posixpath
+import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
@@ -17,8 +17,9 @@ from momlint.base.access import Access, Refused
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce
 from momlint.base.read_cache import once_per_run
+from momlint.base.recording import note_search, note_spare_names
 from momlint.base.records import NamedTuple
-from momlint.base.screening import ContentTest, read_if
+from momlint.base.screening import ContentTest, NameTest, read_if
 from momlint.findings import Problem
 from momlint.formats.searched_folders import is_searched
 from momlint.source.decoding import decode
@@ -298,18 +299,35 @@ def listing(folder: str) -> tuple[list[str], list[str]]:
     return next(os.walk(folder), (folder, [], []))[1:]
 
 
-def files_below(
-    top: str, is_wanted: Callable[[str], object], skips: Callable[[str], bool], max_names: float = math.inf
-) -> Iterator[str]:
-    """Yield the files whose name `is_wanted`, nearest first. The search enters no link and no path that it `skips`.
+@once_per_run
+def _searched_listing(folder: str) -> tuple[list[str], list[str]]:
+    """Like `listing`, but the run does not depend on the names of the files."""
+    entries = next(os.walk(folder), (folder, [], []))[1:]
+    note_search(folder or os.curdir)
+    return entries
 
-    It opens no further folder after `max_names` names.
+
+def names_in(folder: str, wanted: NameTest) -> list[str]:
+    """Return the sorted names of the wanted files in a folder."""
+    wanted.note()
+    return sorted(filter(wanted.accepts, _searched_listing(folder)[1]))
+
+
+def files_below(
+    top: str, wanted: NameTest, skips: Callable[[str], bool], max_names: int = sys.maxsize, *, matching: str = ""
+) -> Iterator[str]:
+    """Yield the wanted files, nearest first. The search enters no link and no path that it `skips`.
+
+    It opens no further folder after `max_names` names. With `matching`, the caller states that it ignores each file
+    whose path and content do not match that pattern. Adding such a file then keeps a cached result.
     """
+    wanted.note(matching)
     pending = deque([top])
     while pending and max_names > 0:
         folder = pending.popleft()
-        folders, names = listing(folder)
+        folders, names = _searched_listing(folder)
         max_names -= len(folders) + len(names)
+        note_spare_names(max_names)
         paths = (join(folder, name) for name in sorted(folders) if is_searched(name))
         pending.extend(path for path in paths if not os.path.islink(path) and not skips(path))
-        yield from filterfalse(skips, (join(folder, name) for name in sorted(names) if is_wanted(name)))
+        yield from filterfalse(skips, (join(folder, name) for name in sorted(names) if wanted.accepts(name)))

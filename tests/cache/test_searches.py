@@ -39,6 +39,48 @@ def test_an_edit_that_changes_no_answer_invalidates_nothing(check, file):
     assert not any(b"hunter2" in entry.read_bytes() for entry in check.entries())
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize("file", ["tools/new.go", "tools/logo.png", "notes.md"])
+def test_an_added_file_that_no_search_finds_invalidates_nothing(check, file):
+    write(APPLICATION)
+    check()
+    write({file: "package main\n"})
+    check()
+    assert check.hit
+
+
+def test_an_added_file_that_a_search_finds_changes_the_report(check):
+    write(APPLICATION)
+    assert check().code == 1
+    write({"tools/users.go": 'package main\nfunc main() { rabbit.PutUser("ann") }\n'})
+    assert check().code == 0
+    Path("tools/users.go").unlink()
+    assert check().code == 1
+
+
+def test_an_added_file_counts_once_a_search_has_reached_its_limit(check, monkeypatch):
+    monkeypatch.setattr("momlint.formats.compose.build_index.MAX_NAMES", 2)
+    write(APPLICATION)
+    check()
+    write({"logo.png": ""})
+    check()
+    assert not check.hit
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_a_file_beside_manifests_counts_only_when_a_search_matches_it(check, encoding):
+    shutil.copytree(TESTS / "journeys/bikes/deploy", "deploy")
+    write({"api/openapi.yaml": "paths: {}\n", "scripts/lint.sh": "gofmt .\n"})
+    check()
+    write({"api/openapi.yaml": "paths: {/rides: {}}\n", "scripts/lint.sh": "go vet .\n"})
+    check()
+    assert check.hit
+    Path("api/openapi.yaml").write_text("note: argoproj.io/ Application\n", encoding=encoding)
+    check()
+    assert not check.hit
+
+
 def test_an_edit_that_changes_an_answer_changes_the_report(check):
     write(APPLICATION)
     assert check().code == 1

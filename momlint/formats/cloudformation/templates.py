@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.read_cache import Parsed
+from momlint.base.screening import NameTest
 from momlint.formats.cloudformation import HAS_NESTED_STACK, NESTING
 from momlint.formats.cloudformation.intrinsics import TemplateStack, long_form
 from momlint.formats.cloudformation.parameters import callers_near
@@ -127,7 +128,7 @@ class Templates:
         files_by_name = _BY_NAME.get(top, None)
         if files_by_name is None:
             files_by_name = defaultdict(list)
-            for file in files_below(top, lambda name: name.endswith(_SUFFIXES), self.access.excludes):
+            for file in files_below(top, _may_be_template, self.access.excludes):
                 files_by_name[os.path.basename(file)].append(file)
             _BY_NAME.put(top, None, files_by_name)
         return files_by_name
@@ -142,3 +143,8 @@ def _accepts(template: Table, passed: object) -> bool:
         return True
     required = {name for name, entry in declared.items() if isinstance(entry, Table) and "Default" not in entry}
     return required <= {*(passed or ())} <= {*declared}
+
+
+@NameTest
+def _may_be_template(name: str) -> bool:
+    return name.endswith(_SUFFIXES)

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.read_cache import Parsed, once_per_run
-from momlint.base.screening import read_if_matching
+from momlint.base.screening import NameTest, read_if_matching
 from momlint.formats.compose.build_commands import ImageBuild
 from momlint.formats.compose.build_files import KEYWORD, NAME, builds_in
 from momlint.formats.compose.dockerfile import default_name, is_dockerfile
@@ -83,9 +83,7 @@ def module_files(folder: str) -> tuple[str, ...]:
 
 @once_per_run
 def _build_files(folder: str) -> list[str]:
-    return [
-        *files_below(folder, lambda name: name.endswith(_MODULE_FILES) or _has_commands(name), is_vendor, MAX_NAMES)
-    ]
+    return [*files_below(folder, _is_build_file, is_vendor, MAX_NAMES)]
 
 
 def _has_commands(name: str) -> bool:
@@ -116,3 +114,8 @@ def _located(build: ImageBuild, file: str, access: Access) -> ImageBuild | None:
         if exists(access, dockerfile):
             return build._replace(context=context, dockerfile=dockerfile)
     return None
+
+
+@NameTest
+def _is_build_file(name: str) -> bool:
+    return name.endswith(_MODULE_FILES) or _has_commands(name)

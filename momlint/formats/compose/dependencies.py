@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from momlint.base.access import MAX_LOOKED_AT
 from momlint.base.phrasing import phrase
+from momlint.base.screening import NameTest
 from momlint.formats.compose.loading import ComposeModel
 from momlint.formats.filesystem import files_below
 from momlint.formats.model import StartFault
@@ -44,7 +45,7 @@ def _other_files(model: ComposeModel) -> Iterator[str]:
     while access.has(parent := join(top, "..")) and os.path.abspath(parent) != os.path.abspath(top):
         top = parent
     own = {*map(os.path.abspath, model.files)}
-    files = files_below(top, _YAML.search, is_vendor, MAX_LOOKED_AT)
+    files = files_below(top, _is_yaml, is_vendor, MAX_LOOKED_AT)
     return (file for file in files if os.path.abspath(file) not in own)
 
 
@@ -72,3 +73,8 @@ def _is_for_swarm(model: ComposeModel) -> bool:
         or any(network.string("driver") == "overlay" for network in networks)
         or any(_OF_SWARM.intersection(model.services.table(name).table("deploy")) for name in model.services)
     )
+
+
+@NameTest
+def _is_yaml(name: str) -> bool:
+    return _YAML.search(name) is not None

@@ -12,12 +12,12 @@ from momlint.base.access import Access
 from momlint.base.loading import lazy_pattern
 from momlint.base.read_cache import Parsed
 from momlint.base.records import NamedTuple
-from momlint.base.screening import read_if_matching
+from momlint.base.screening import NameTest, read_if_matching
 from momlint.formats.allow_lists import allow_lists
 from momlint.formats.compose import MAIN_NAMES
 from momlint.formats.compose.build_commands import constants, substitute
 from momlint.formats.compose.build_index import command_files
-from momlint.formats.filesystem import exists, listing, open_source, root_of
+from momlint.formats.filesystem import exists, names_in, open_source, root_of
 from momlint.source.values import Invalid, PackagingFile, Scalar, join
 
 #: The program of a start command, such as ``docker compose``, ``${COMPOSE}`` or ``docker stack`` before ``deploy``.
@@ -89,14 +89,9 @@ def commands_for(file: str, access: Access) -> list[ComposeCommand]:
 
 def env_files_in(folder: str, access: Access) -> Iterator[ComposeCommand]:
     """Yield a start for each file such as ``.env.prod`` or ``prod.env``. Samples hold no deployed values."""
-    for name in sorted(listing(folder)[1]):
+    for name in names_in(folder, _is_env_file):
         file = join(folder, name)
-        if (
-            _ENV_FILE.fullmatch(name)
-            and not _SAMPLE.search(name)
-            and exists(access, file)
-            and not access.excludes(file)
-        ):
+        if exists(access, file) and not access.excludes(file):
             yield ComposeCommand(name, folder, loaded=(file,))
 
 
@@ -248,3 +243,8 @@ def _parsed(
         unlisted=tuple(at.with_value(name) for name in gaps if operands[0] != "build"),
         build_arguments=arguments,
     )
+
+
+@NameTest
+def _is_env_file(name: str) -> bool:
+    return bool(_ENV_FILE.fullmatch(name)) and not _SAMPLE.search(name)

@@ -17,9 +17,10 @@ from dataclasses import replace
 from momlint.base.access import Access
 from momlint.base.loading import lazy_pattern, load
 from momlint.base.phrasing import phrase
+from momlint.base.screening import NameTest, read_if_matching
 from momlint.findings import Problem
 from momlint.formats import unread
-from momlint.formats.filesystem import listing
+from momlint.formats.filesystem import names_in
 from momlint.formats.known_products import Products
 from momlint.formats.model import Project
 from momlint.formats.scripts import SUFFIXES, api_calls, concerns_brokers, detect, writes_links
@@ -87,17 +88,17 @@ def _variants(default: Project, access: Access, variables: Mapping[str, str], pr
 
 def _callers(files: Sequence[str], access: Access, products: Products) -> Iterator[str]:
     """Yield the scripts that mention no broker, but name one of `files` in the same folder or one level below."""
-    wanted: dict[str, set[bytes]] = {}
+    wanted: dict[str, set[str]] = {}
     for file in files:
         for folder in (folder_of(file), join(folder_of(file), os.pardir)):
-            wanted.setdefault(folder, set()).add(os.fsencode(os.path.basename(file)))
+            wanted.setdefault(folder, set()).add(os.path.basename(file))
     for folder, names in wanted.items():
-        siblings = listing(folder)[1] if access.has(folder) else []
-        for file in (join(folder, sibling) for sibling in siblings if sibling.endswith(SUFFIXES)):
+        siblings = names_in(folder, _is_script) if access.has(folder) else []
+        for file in (join(folder, sibling) for sibling in siblings):
             # Discovery reports a script that cannot be read.
             with contextlib.suppress(OSError):
-                data = access.read(file)
-                if any(name in data for name in names) and not detect(file, data, products):
+                data = read_if_matching("|".join(map(re.escape, sorted(names))), file, access)
+                if data is not None and not detect(file, data, products):
                     yield file
 
 
@@ -246,3 +247,8 @@ def _add_services(project: Project, started: Sequence[BrokerLaunch]) -> None:
             project.services.append(launch.service)
         elif launch.needed:
             project.problems.append(undecided(launch.call, guards[0]))
+
+
+@NameTest
+def _is_script(name: str) -> bool:
+    return name.endswith(SUFFIXES)

@@ -7,8 +7,8 @@ import re
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Sequence
 
-from momlint.base.literals import may_match
 from momlint.base.phrasing import phrase
+from momlint.base.screening import NameTest
 from momlint.formats import unread
 from momlint.formats.allow_lists import allow_lists
 from momlint.formats.helm.finders.command_lines import OTHER_SCRIPTS, commands_in
@@ -40,7 +40,7 @@ _TILT_CALL = re.compile(r"""\bhelm(?:_resource\([^,()]*,|\()\s*["'](?P<chart>[^\
 
 def find(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
     """Yield a release for each command. A command in a document is no evidence of a release."""
-    for file, data in (repository.files | repository.files_ending(OTHER_SCRIPTS, "(?i)helm")).items():
+    for file, data in (repository.matching(b"(?i)helm") | repository.other_files(_is_other_script, "(?i)helm")).items():
         # Windows PowerShell saves scripts as UTF-16. Any other file with a zero byte is a binary.
         letters = data.replace(b"\0", b"") if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else data
         is_candidate = b"helm" in letters.lower() and any(action.encode() in letters for action in _ACTIONS)
@@ -120,8 +120,8 @@ def _given_values(file: str, text: str) -> Iterator[re.Match[str]]:
 
 def unread_actions(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
     """Yield a release with hidden values for each chart that a CI action or a Tiltfile gives values."""
-    for file, data in repository.files.items():
-        if b"helm" in data.lower() and (b"with:" in data or b"inputs:" in data or file.endswith("Tiltfile")):
+    for file, data in repository.matching(b"(?i)helm").items():
+        if b"with:" in data or b"inputs:" in data or file.endswith("Tiltfile"):
             source = repository.source(file)
             for match in _given_values(file, source.text.text):
                 at = Scalar(match["chart"].strip(), source, *match.span("chart"))
@@ -133,10 +133,11 @@ def unread_actions(repository: ManifestRepository) -> Iterator[HelmChartRelease]
 
 def unread_installers(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
     """Yield a release without values for each chart that a tool without a reader installs, or a malformed file."""
-    tools = re.compile(rb'"helm_release"|\bchart_ref:|\bchartPath:|(?m:^helmCharts:|^helm:\s+(?:\w.*\s+)*?chart:)')
-    for file, data in repository.files.items():
-        is_candidate = may_match(tools.pattern, data.lower())
-        if file in repository.errors or (is_candidate and tools.search(data)):
+    installers = repository.matching(
+        rb'"helm_release"|\bchart_ref:|\bchartPath:|(?m:^helmCharts:|^helm:\s+(?:\w.*\s+)*?chart:)'
+    )
+    for file in repository.files:
+        if file in repository.errors or file in installers:
             source = repository.source(file)
             pattern = r"""(?m)\b(?:chart|chart_ref|chartPath|path)["']? *[:=] *["']?([^\n"']+)"""
             for match in re.finditer(pattern, source.text.text):
@@ -144,3 +145,8 @@ def unread_installers(repository: ManifestRepository) -> Iterator[HelmChartRelea
                 at = Scalar(path, source, *match.span(1))
                 gaps = [at.problem(phrase("release-not-read"), PASS_VALUES)]
                 yield HelmChartRelease(at, gaps=gaps, is_declared=True, has_hidden_values="values" in source.text.text)
+
+
+@NameTest
+def _is_other_script(name: str) -> bool:
+    return name.lower().endswith(OTHER_SCRIPTS)

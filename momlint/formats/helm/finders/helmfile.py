@@ -22,7 +22,7 @@ _PREFIXES = ("Values", "StateValues", "Environment_Values")
 
 def find(repository: ManifestRepository) -> Iterator[HelmChartRelease]:
     """Yield each release in each environment."""
-    for file in [file for file, data in repository.files.items() if is_helmfile(file, data)]:
+    for file in [file for file, data in repository.matching(b"releases:").items() if is_helmfile(file, data)]:
         try:
             yield from _Helmfile(file, repository).releases()
         except Invalid as error:

@@ -24,21 +24,21 @@ def by_chart(repository: ManifestRepository, used: Collection[str]) -> dict[str,
     A file belongs to the chart that contains it. Any other file belongs to the charts that know most of its keys.
     """
     charts = {folder_of(file) for file in repository.files if os.path.basename(file) == CHART}
-    skipped = {folder_of(file) for file, data in repository.files.items() if is_helmfile(file, data)} - charts
+    with_releases = repository.matching(b"releases:")
+    skipped = {folder_of(file) for file, data in with_releases.items() if is_helmfile(file, data)} - charts
     # Collect the key paths that each chart knows, and the files that may hold values.
     known: dict[str, set[tuple[bytes, ...]]] = defaultdict(set)
     candidates = []
-    for file, data in repository.files.items():
+    for file in repository.files:
         owner = next((folder for folder in repository.folders_above(file) if folder in charts), None)
         inner = os.path.relpath(file, owner or repository.root).replace(os.sep, "/")
         if owner and inner.startswith("templates/"):
-            known[owner].update((key,) for key in re.findall(rb"\.Values\.(\w+)", data))
+            known[owner].update((key,) for key in re.findall(rb"\.Values\.(\w+)", repository.files[file]))
         elif owner and inner == CHART:
-            known[owner].update(
-                (key,) for key in (b"global", *re.findall(rb"(?:- name|  name|alias): *([\w-]+)", data))
-            )
+            dependencies = re.findall(rb"(?:- name|  name|alias): *([\w-]+)", repository.files[file])
+            known[owner].update((key,) for key in (b"global", *dependencies))
         elif owner and inner == "values.yaml":
-            known[owner] |= _keys(data)
+            known[owner] |= _keys(repository.files[file])
         elif file.endswith(YAML) and file not in used and folder_of(file) not in skipped:
             words = words_of(inner)
             is_named = not _HINTS.isdisjoint(words) or bool(environment_of(words))

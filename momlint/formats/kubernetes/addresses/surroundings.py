@@ -6,7 +6,6 @@ other projects, templates or scripts define. The search is textual, and assumes 
 
 from __future__ import annotations
 
-import contextlib
 import os
 import re
 from collections import defaultdict
@@ -14,8 +13,8 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
-from momlint.base.access import MAX_LOOKED_AT
-from momlint.formats.filesystem import files_below
+from momlint.base.literals import matches
+from momlint.base.screening import NameTest
 from momlint.formats.kubernetes import BUILT_IN, KUSTOMIZATIONS, WORKLOADS, document_ranges, without_blobs
 from momlint.formats.kubernetes.discovery.go_templates import parse_template
 from momlint.formats.kubernetes.discovery.repository import YAML, ManifestRepository, text_of
@@ -28,21 +27,22 @@ from momlint.formats.kubernetes.policies.reading import (
 )
 from momlint.formats.kubernetes.policies.selectors import ABSENT, UNKNOWN
 from momlint.formats.reachability import DirectedPolicy, Namespace
-from momlint.formats.searched_folders import is_vendor
 from momlint.source.decoding import decode
 from momlint.source.utf8 import as_utf8
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_of, join, walk
 
 #: Matches the definition of a policy of any kind, in YAML, JSON, a script or Terraform.
 _POLICY = re.compile(r"""(?i:kind)["']? *[:=] *["']?\w*Network[Pp]olicy(?:List)?\b|kubernetes_network_policy""")
+_POLICY_WORD = rb"(?i)network_?polic|netpol"
+_NAMESPACE = rb"""kind["']? *: *["']?Namespace\b"""
 _GENERATOR = re.compile(r"\.(?:j2|jinja2?|jsonnet|libsonnet|cue|tmpl|template|tftpl|ya?ml\.\w+)$")
 #: A command that changes a policy, such as the arguments in ``kubectl delete -n prod netpol deny-all``.
 _POLICY_COMMAND = re.compile(r"\b(?:delete|patch|edit) +(?:-\S+ +\S+ +)*(?:netpol|networkpolic)")
 _PLUGIN_POLICY = re.compile(r"\wNetworkPolicy|projectcalico")
-_LABELS_NAMESPACES = re.compile(rb"\blabel\b.*\b(?:ns|namespaces?)\b|managedNamespaceMetadata|kubernetes_labels")
+_LABELS_NAMESPACES = rb"\blabel\b.*\b(?:ns|namespaces?)\b|managedNamespaceMetadata|kubernetes_labels"
 #: The labels that platforms give a namespace. ``helm install --create-namespace`` sets ``name``.
 _OF_PLATFORM = re.compile(r"name|.*\b(?:openshift|cattle|fluxcd|argoproj|kubernetes|azure)\.(?:io|com)/.*")
-_CHANGES_LABELS = re.compile(rb"commonLabels|commonMetadata|labels:|Namespace")
+_CHANGES_LABELS = rb"commonLabels|commonMetadata|labels:|Namespace"
 ANYWHERE = Namespace("", is_stated=False)
 _START_NO_PODS = {*BUILT_IN, "NetworkPolicy", "PodDisruptionBudget", "ServiceMonitor", "PodMonitor"} - {*WORKLOADS}
 
@@ -59,58 +59,68 @@ class FilePolicies:
     changes: bool = False
 
 
+@dataclass
+class _Document:
+    """One document of a manifest, or the whole of another file."""
+
+    source: PackagingFile
+    text: str
+
+    @cached_property
+    def bodies(self) -> list[Table]:
+        """Return the objects. A script or a malformed document has none."""
+        return _objects(self.source, self.text) if _is_manifest(self.source.file) else []
+
+    def matches(self, pattern: bytes) -> bool:
+        return matches(pattern, self.text.encode(errors="replace"))
+
+
 class Surroundings:
     """The files of a repository, and the Kubernetes `manifests` of the run, which may lie outside it."""
 
     def __init__(self, repository: ManifestRepository, manifests: Mapping[str, bytes]) -> None:
         self._repository, self._manifests = repository, manifests
         self._namespace_labels: dict[tuple[str, str], str] = {}
-        self._mentioned: dict[bytes, bool] = {}
-        self._parsed: dict[str, list[tuple[str, list[Table]]]] = {}
+        self._matched: dict[bytes, dict[str, bytes]] = {}
+        self._split: dict[str, list[_Document]] = {}
 
     @cached_property
-    def _files(self) -> dict[str, bytes]:
-        files = {**self._repository.files, **self._manifests, **dict(self._generators())}
-        return {join("", file): as_utf8(data) for file, data in files.items()}
+    def _other_files(self) -> dict[str, bytes]:
+        """Return the run's manifests outside the repository, and the templates from which tools may generate more."""
+        outside = {file: data for file, data in self._manifests.items() if file not in self._repository.files}
+        return outside | self._repository.other_files(_may_generate_manifests)
 
-    def _generators(self) -> Iterator[tuple[str, bytes]]:
-        """Yield the templates and programs from which other tools may generate manifests."""
-        access = self._repository.access
-        for file in files_below(
-            self._repository.root,
-            _GENERATOR.search,
-            lambda path: is_vendor(path) or access.excludes(path),
-            MAX_LOOKED_AT,
-        ):
-            with contextlib.suppress(OSError):  # No reader uses such a file, so it is no input.
-                yield file, access.read(file)
+    @cached_property
+    def _names(self) -> set[str]:
+        return {join("", file) for file in (*self._repository.files, *self._other_files)}
+
+    def _matching(self, pattern: bytes) -> dict[str, bytes]:
+        if pattern not in self._matched:
+            others = {file: data for file, data in self._other_files.items() if matches(pattern, as_utf8(data))}
+            files = self._repository.matching(pattern) | others
+            self._matched[pattern] = {join("", file): as_utf8(data) for file, data in files.items()}
+        return self._matched[pattern]
 
     def mentions(self, pattern: bytes) -> bool:
         """Return whether a manifest, script or Terraform file matches a pattern."""
-        if pattern not in self._mentioned:
-            self._mentioned[pattern] = any(re.search(pattern, data) for data in self._files.values())
-        return self._mentioned[pattern]
+        return bool(self._matching(pattern))
 
     def files_matching(self, pattern: bytes) -> set[str]:
         """Return the manifests, scripts and Terraform files that match a pattern."""
-        return (
-            {file for file, data in self._files.items() if re.search(pattern, data)}
-            if self.mentions(pattern)
-            else set()
-        )
+        return set(self._matching(pattern))
 
     def policies(self) -> Iterator[tuple[str, FilePolicies]]:
         """Yield each file that may define or change policies."""
-        for file, data in self._files.items():
-            if re.search(rb"(?i)network_?polic|netpol", data):
-                found = FilePolicies([], [], [])
-                for text, bodies in self._documents(file):
-                    code = re.sub(r"(?m)^\s*#.*", "", text)
+        for file, data in self._matching(_POLICY_WORD).items():
+            found = FilePolicies([], [], [])
+            for document in self._documents(file, data):
+                if document.matches(_POLICY_WORD):
+                    code = re.sub(r"(?m)^\s*#.*", "", document.text)
                     if _POLICY.search(code) or _POLICY_COMMAND.search(code):
-                        self._add_policies(found, file, code, bodies)
-                yield file, found
+                        self._add_policies(found, document.source, code, document.bodies)
+            yield file, found
 
-    def _add_policies(self, found: FilePolicies, file: str, code: str, bodies: list[Table]) -> None:
+    def _add_policies(self, found: FilePolicies, source: PackagingFile, code: str, bodies: list[Table]) -> None:
         """Add the policies in one part of a file to `found`. `code` is its text, and `bodies` are its parsed documents.
 
         A policy that cannot be parsed, or that has template directives, is unknown and may apply in any namespace.
@@ -120,14 +130,14 @@ class Surroundings:
         policies = [body for body in bodies if text_of(body, "kind").endswith("NetworkPolicy")]
         if not policies or re.search(r"(?m)^[ \t-]*\{\{", code):
             # A patch, a template with conditions, a script, or an object that generates policies.
-            found.unknown.extend(unknown_policy(Scalar("", self._source(file)), ANYWHERE))
+            found.unknown.extend(unknown_policy(Scalar("", source), ANYWHERE))
             if _PLUGIN_POLICY.search(code):
                 found.foreign.append(ANYWHERE)
             found.changes |= "patch" in code or _POLICY_COMMAND.search(code) is not None
             return
         for body in policies:
             name = text_of(body, "metadata.namespace")
-            namespace = Namespace(name, is_stated=True) if name and not self._is_kustomized(file) else ANYWHERE
+            namespace = Namespace(name, is_stated=True) if name and not self._is_kustomized(source.file) else ANYWHERE
             kind = text_of(body, "kind")
             if kind == "NetworkPolicy" and text_of(body, "apiVersion") in NATIVE_VERSIONS:
                 is_named = text_of(body, "metadata.name") and not re.search(r": *\{\{", code)
@@ -138,7 +148,7 @@ class Surroundings:
 
     def _is_kustomized(self, file: str) -> bool:
         """Return whether a kustomization may move the objects of a file to another namespace."""
-        return any(join(folder_of(file), name) in self._files for name in KUSTOMIZATIONS)
+        return any(join(folder_of(file), name) in self._names for name in KUSTOMIZATIONS)
 
     def namespace_label(self, name: str, key: str) -> str:
         """Return the value of a label of a namespace, or `ABSENT` or `UNKNOWN`."""
@@ -154,65 +164,56 @@ class Surroundings:
     def _namespaces(self) -> dict[str, list[Mapping[str, str]]]:
         """Return the labels of each definition of a namespace."""
         namespaces: dict[str, list[Mapping[str, str]]] = defaultdict(list)
-        for file, data in self._files.items():
-            if re.search(rb"""kind["']? *: *["']?Namespace\b""", data):
-                for text, bodies in self._documents(file):
-                    for body in bodies:
-                        if text_of(body, "kind") == "Namespace":
-                            # A template directive may add any label. An invalid key marks the labels as incomplete.
-                            labels = {"{{": ""} if re.search(r"(?m)^\s*\{\{", text) else _labels_at(body, "metadata")
-                            namespaces[text_of(body, "metadata.name")].append(labels)
+        for file, data in self._matching(_NAMESPACE).items():
+            for document in self._documents(file, data):
+                for body in document.bodies if "Namespace" in document.text else ():
+                    if text_of(body, "kind") == "Namespace":
+                        # A template directive may add any label. An invalid key marks the labels as incomplete.
+                        labels = {"{{": ""} if document.matches(rb"(?m)^\s*\{\{") else _labels_at(body, "metadata")
+                        namespaces[text_of(body, "metadata.name")].append(labels)
         return namespaces
 
     @cached_property
     def _labelling(self) -> list[bytes]:
         """Return the files that may add labels to a namespace."""
-        return [
+        kustomizations = [
             data
-            for file, data in self._files.items()
-            if _LABELS_NAMESPACES.search(data)
-            or ((b"Kustomization" in data or os.path.basename(file) in KUSTOMIZATIONS) and _CHANGES_LABELS.search(data))
+            for file, data in self._matching(_CHANGES_LABELS).items()
+            if b"Kustomization" in data or os.path.basename(file) in KUSTOMIZATIONS
         ]
+        return [*self._matching(_LABELS_NAMESPACES).values(), *kustomizations]
 
     def selectors_of(self, service: str) -> Iterator[dict[str, str]]:
         """Yield the selector of each Service with a name. It is empty if the Service has none."""
-        for file, number in self._words.get(service, ()):
-            for body in self._documents(file)[number][1]:
+        for document in self._words.get(service, ()):
+            for body in document.bodies:
                 if (text_of(body, "kind"), text_of(body, "metadata.name")) == ("Service", service):
                     yield {path[-1]: value.value for path, value in walk(body) if path[:2] == ("spec", "selector")}
 
     def may_start_pod(self, selector: Mapping[str, str], values: Collection[str]) -> bool:
         """Return whether a pod may match a Service's selector. A file that starts one must have all of `values`."""
-        places = min((self._words.get(value, ()) for value in values), key=len)
-        documents = (self._documents(file)[number] for file, number in places)
+        documents = min((self._words.get(value, ()) for value in values), key=len)
         return any(
-            all(value in text for value in values) and _may_start(bodies, selector) for text, bodies in documents
+            all(value in document.text for value in values) and _may_start(document.bodies, selector)
+            for document in documents
         )
 
     @cached_property
-    def _words(self) -> Mapping[str, list[tuple[str, int]]]:
-        """Map each word that can be a label's value to the files and the numbers of the documents that have it."""
-        places = defaultdict(list)
-        for file in self._files:
-            text = self._source(file).text.text
-            for number, (start, end) in enumerate(_ranges(file, text)):
-                for word in {"", *re.findall(r"[\w.-]+", without_blobs(text[start:end]))}:
-                    places[word].append((file, number))
-        return places
+    def _words(self) -> Mapping[str, list[_Document]]:
+        """Map each word that can be a label's value to the documents that have it."""
+        documents = defaultdict(list)
+        for file, data in self._matching(b"").items():
+            for document in self._documents(file, data):
+                for word in {"", *re.findall(r"[\w.-]+", without_blobs(document.text))}:
+                    documents[word].append(document)
+        return documents
 
-    def _source(self, file: str) -> PackagingFile:
-        return PackagingFile(file, decode(self._files[file])[0], folder_of(file))
-
-    def _documents(self, file: str) -> list[tuple[str, list[Table]]]:
-        """Return the text and the objects of each document. A script or a malformed document has no objects."""
-        if file not in self._parsed:
-            source = self._source(file)
+    def _documents(self, file: str, data: bytes) -> list[_Document]:
+        if file not in self._split:
+            source = PackagingFile(file, decode(data)[0], folder_of(file))
             text = source.text.text
-            self._parsed[file] = [
-                (text[start:end], _objects(source, start, end) if _is_manifest(file) else [])
-                for start, end in _ranges(file, text)
-            ]
-        return self._parsed[file]
+            self._split[file] = [_Document(source, text[start:end]) for start, end in _ranges(file, text)]
+        return self._split[file]
 
 
 def _is_manifest(file: str) -> bool:
@@ -223,9 +224,9 @@ def _ranges(file: str, text: str) -> list[tuple[int, int]]:
     return document_ranges(text) if _is_manifest(file) else [(0, len(text))]
 
 
-def _objects(source: PackagingFile, start: int, end: int) -> list[Table]:
+def _objects(source: PackagingFile, text: str) -> list[Table]:
     # Parsing a document alone keeps the work linear in a file with thousands of them.
-    alone = source._replace(text=decode(source.text.text[start:end].encode("utf-8", "replace"))[0])
+    alone = source._replace(text=decode(text.encode("utf-8", "replace"))[0])
     try:
         bodies = parse_template(alone)
     except Invalid:
@@ -264,3 +265,8 @@ def _may_start(bodies: list[Table], selector: Mapping[str, str]) -> bool:
         elif kind not in _START_NO_PODS and "momlint" not in body:
             return True
     return not bodies
+
+
+@NameTest
+def _may_generate_manifests(name: str) -> bool:
+    return _GENERATOR.search(name) is not None

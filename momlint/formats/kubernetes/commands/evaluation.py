@@ -9,7 +9,8 @@ from collections.abc import Iterator, Mapping
 from itertools import filterfalse
 
 from momlint.base.access import Access
-from momlint.formats.filesystem import listing, open_source
+from momlint.base.screening import NameTest, read_if_matching
+from momlint.formats.filesystem import names_in, open_source
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.commands.kubectl import Commands, read_commands
 from momlint.formats.kubernetes.commands.shell_code import recipes
@@ -27,6 +28,8 @@ _NAME = re.compile(r"(?i).*\.(?:sh|bash)|makefile|setup|deploy|install")
 _CI_FILE = re.compile(r"(?:^|/)(?:\.github/workflows/.+\.ya?ml|\.gitlab-ci\.yml|Jenkinsfile)$")
 _SUBFOLDERS = ("", "scripts", "hack", "bin", ".github/workflows")
 _TOOL = re.compile(r"kubectl|KUBECTL|\boc |skupper ")
+#: A script that uses no tool counts only if it names another script.
+_MAY_RUN_TOOL = rf"{_TOOL.pattern}|(?i:\.(?:ba)?sh)"
 _SUPPLIES = re.compile(r"envsubst|\bsed | process | new-app |--from-file|skupper| patch | set +env | expose ")
 
 
@@ -56,13 +59,15 @@ class DeploymentScripts:
     def _in(self, folder: str) -> list[PackagingFile]:
         if folder not in self._sources:
             self._sources[folder] = []
-            names = listing(folder)[1] if self._access.has(folder) else []
+            names = names_in(folder, _may_deploy) if self._access.has(folder) else []
             files = (
                 join(folder, name) for name in names if _NAME.fullmatch(name) or _CI_FILE.search(f"{folder}/{name}")
             )
             for file in sorted(filterfalse(self._access.excludes, files)):
                 # An unreadable file supplies no values, and the missing values are reported.
                 with contextlib.suppress(OSError):
+                    if read_if_matching(_MAY_RUN_TOOL, file, self._access) is None:
+                        continue
                     source = open_source(file, self._access)
                     if len(source.text.text) <= MAX_CHARACTERS:
                         self._sources[folder].append(source)
@@ -110,3 +115,8 @@ def _shell_code(source: PackagingFile, text: Str, variables: Mapping[str, str]) 
         yield from recipes(text, variables)
     elif not _CI_FILE.search(source.file):
         yield text
+
+
+@NameTest
+def _may_deploy(name: str) -> bool:
+    return bool(_NAME.fullmatch(name) or _CI_FILE.search(f".github/workflows/{name}"))

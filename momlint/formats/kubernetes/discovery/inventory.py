@@ -53,7 +53,7 @@ class ObjectInventory:
     def mentions(self, pattern: bytes) -> bool:
         """Return whether a manifest or a script matches a regular expression."""
         if pattern not in self._matches:
-            self._matches[pattern] = any(map(re.compile(pattern).search, self.repository.files.values()))
+            self._matches[pattern] = bool(self.repository.matching(pattern))
         return self._matches[pattern]
 
     def _parse(self, file: str, kind: str) -> Iterator[ListedObject]:

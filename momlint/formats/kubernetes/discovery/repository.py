@@ -5,12 +5,13 @@ from __future__ import annotations
 import contextlib
 import os
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import cached_property
 
 from momlint.base.access import MAX_LOOKED_AT, Access
 from momlint.base.labels import VARIANT_WORDS
-from momlint.base.screening import read_if_matching
+from momlint.base.literals import matches
+from momlint.base.screening import NameTest, SearchedFiles, read_if_matching
 from momlint.formats.filesystem import files_below, open_source, root_of
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import document_ranges
@@ -41,33 +42,43 @@ class ManifestRepository:
         self.errors: dict[str, Invalid] = {}
 
     @cached_property
-    def files(self) -> dict[str, bytes]:
-        """Return the YAML files, scripts and Terraform files that are not excluded."""
-        return self._read(_NAME.fullmatch, self.access.read)
+    def files(self) -> SearchedFiles:
+        """Return the YAML files, scripts and Terraform files that are not excluded.
 
-    def files_ending(self, suffixes: tuple[str, ...], pattern: str) -> dict[str, bytes]:
-        """Return the files that have one of the lower-case suffixes, match the pattern and are not excluded."""
-        return self._read(
-            lambda name: name.lower().endswith(suffixes), lambda file: read_if_matching(pattern, file, self.access)
-        )
+        Use `matching` or `having` to search them. A loop over all contents makes a cached result depend on them all.
+        """
+        return SearchedFiles(self._find(_may_deploy), _may_deploy, self.access)
 
-    def _read(self, is_wanted: Callable[[str], object], read: Callable[[str], bytes | None]) -> dict[str, bytes]:
-        files, excludes = {}, self.access.excludes
-        for file in files_below(self.root, is_wanted, lambda path: is_vendor(path) or excludes(path), MAX_LOOKED_AT):
-            with contextlib.suppress(OSError):  # Discovery reports an unreadable file.
-                if (data := read(file)) is not None:
+    def other_files(self, wanted: NameTest, pattern: str = "") -> dict[str, bytes]:
+        """Return the wanted files that match a pattern and are not excluded."""
+        files = {}
+        for file in self._find(wanted, pattern):
+            with contextlib.suppress(OSError):  # Discovery reports an unreadable input.
+                if (data := read_if_matching(pattern, file, self.access)) is not None:
                     files[file] = data
         return files
 
+    def _find(self, wanted: NameTest, pattern: str = "") -> Iterator[str]:
+        def skips(path: str) -> bool:
+            return is_vendor(path) or self.access.excludes(path)
+
+        return files_below(self.root, wanted, skips, MAX_LOOKED_AT, matching=pattern)
+
+    def matching(self, pattern: bytes) -> dict[str, bytes]:
+        """Return the files of any type whose text matches a regular expression."""
+        return self.files.search(pattern, lambda data: matches(pattern, as_utf8(data)))
+
     def having(self, *words: bytes) -> list[str]:
         """Return the YAML files that contain all the words."""
-        return [file for file, data in self.files.items() if file.endswith(YAML) and all(map(data.__contains__, words))]
+        pattern = rb"(?s)\A" + b"".join(b"(?=.*%b)" % re.escape(word) for word in words)
+        files = self.files.search(pattern, lambda data: all(map(data.__contains__, words)))
+        return [file for file in files if file.endswith(YAML)]
 
     def containing(self, word: str) -> list[str]:
         """Return the files of any type that contain a word."""
         if word not in self._containing:
             wanted = word.encode(errors="replace")
-            self._containing[word] = [file for file, data in self.files.items() if wanted in as_utf8(data)]
+            self._containing[word] = [*self.files.search(re.escape(wanted), lambda data: wanted in as_utf8(data))]
         return self._containing[word]
 
     def source(self, file: str) -> PackagingFile:
@@ -134,3 +145,8 @@ def environment_of(words: frozenset[str]) -> frozenset[str]:
 def text_of(table: Table, path: str) -> str:
     """Return the string at a dotted path, or an empty string if there is none. The document may be of any kind."""
     return text_at(table, *path.split("."))
+
+
+@NameTest
+def _may_deploy(name: str) -> bool:
+    return _NAME.fullmatch(name) is not None

@@ -148,4 +148,5 @@ def is_applied(file: str, syncs: Syncs) -> bool:
     command = re.compile(
         rb"""(?:apply|create)\b.*(?:-f|--filename)[ =]+["']?(?:\S*/)?(?:%s|\S*[$*]\S*)/?["']?(?!\S)""" % path
     )
-    return any(command.search(data) for data in repository.files.values() if b"kubectl" in data or b"oc " in data)
+    callers = (*repository.containing("kubectl"), *repository.containing("oc "))
+    return any(command.search(repository.files[caller]) for caller in callers)

@@ -7,7 +7,7 @@ import re
 from typing import Final
 
 from momlint.base.access import Access
-from momlint.base.screening import read_if_matching
+from momlint.base.screening import NameTest, read_if_matching
 from momlint.formats.callers import CachedSearch
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import below, files_below, root_of
@@ -46,9 +46,14 @@ def doubt_about_users(container: Container) -> str:
 
 @CachedSearch
 def _mentions_new_users(top: str, access: Access) -> bool:
-    for file in files_below(top, _SEARCHED.fullmatch, access.excludes):
+    for file in files_below(top, _may_add_users, access.excludes, matching=_ADDS_RABBITMQ_USERS):
         # Discovery reports an unreadable input.
         with contextlib.suppress(OSError):
             if read_if_matching(_ADDS_RABBITMQ_USERS, file, access):
                 return True
     return False
+
+
+@NameTest
+def _may_add_users(name: str) -> bool:
+    return _SEARCHED.fullmatch(name) is not None
