@@ -42,6 +42,10 @@ def checked(network: Network) -> Network:
         *faults,
         *dead_end_problems(network),
     ]
+    if any(broker.separate_replicas for broker in network.brokers.values()):
+        from momlint.checks.separate_replicas import replica_problems
+
+        problems += replica_problems(network)
     # Brokers that run the same file have the same problems.
     unique = {(problem.code, problem.file, problem.span, problem.message): problem for problem in problems}
     network = replace(network, problems=tuple(unique.values()))

@@ -12,6 +12,7 @@ from momlint.base.records import NamedTuple
 from momlint.findings import Problem
 from momlint.formats.distributions import repository_of
 from momlint.formats.storage import Volume, host_volumes
+from momlint.source.choices import SharedAddress
 from momlint.source.gaps import Aspect, limited_to
 from momlint.source.origin import Sourced
 from momlint.source.values import Scalar, Value
@@ -114,6 +115,8 @@ class Container(NamedTuple):
     has_stable_host_name: bool | None = None
     #: Whether one name, such as that of a Kubernetes Service, leads to every replica of its workload.
     has_shared_address: bool = False
+    #: Set if that name leads to several replicas, and no operator manages them.
+    shared_address: SharedAddress | None = None
     #: Whether its Dockerfile was read in full, and runs nothing that may change a broker.
     is_build_plain: bool = False
     #: Whether the ``images`` setting says what its image is.

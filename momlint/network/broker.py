@@ -15,6 +15,7 @@ from momlint.network.model import Client, ClientId, Listener, Node, Route
 from momlint.network.protocols import Family
 from momlint.network.rights import Login
 from momlint.network.users import UserList
+from momlint.source.choices import SeparateReplicas
 from momlint.source.decoding import Text
 from momlint.source.gaps import is_unread
 from momlint.source.origin import Origin
@@ -161,6 +162,7 @@ class Broker(BrokerView):
     doubt: str = UNKNOWN_START
     #: Set if Kubernetes runs it.
     placed: PlacedPods | None = None
+    separate_replicas: SeparateReplicas | None = None
 
     def with_problems(self, *problems: Problem) -> Broker:
         """Return the broker with further problems."""

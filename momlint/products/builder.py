@@ -17,6 +17,7 @@ from momlint.network.model import Client, ClientId, Listener, Node, Route
 from momlint.network.protocols import Family
 from momlint.network.rights import Login
 from momlint.network.users import UserList
+from momlint.source.choices import SeparateReplicas
 from momlint.source.decoding import Text
 from momlint.source.gaps import Effect, gap
 from momlint.source.origin import Origin, Sourced
@@ -59,6 +60,7 @@ class BrokerBuilder(BrokerView):
     features: dict[str, Feature] = field(default_factory=dict)
     self_routes: list[Route] = field(default_factory=list)
     placed: PlacedPods | None = None
+    separate_replicas: SeparateReplicas | None = None
 
     def __post_init__(self) -> None:
         self.id = self.id or (self.file if self.texts else "")
@@ -98,6 +100,7 @@ class BrokerBuilder(BrokerView):
             {**broker.features},
             [*broker.self_routes],
             broker.placed,
+            broker.separate_replicas,
         )
 
     def build(self, family: Family, comments: tuple[str, ...], consulted: tuple[str, ...] = ()) -> Broker:
@@ -137,6 +140,7 @@ class BrokerBuilder(BrokerView):
             features=self.features,
             self_routes=tuple(self.self_routes),
             placed=self.placed,
+            separate_replicas=self.separate_replicas,
         )
 
     def at(self, sourced: Sourced) -> At:

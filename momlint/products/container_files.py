@@ -101,6 +101,14 @@ def may_share_folder(container: Container) -> bool:
     return any(map(_may_be_data_folder, target_names))
 
 
+def may_share_volume(container: Container) -> bool:
+    """Return whether a container's replicas may mount one data folder. A claim template gives each its own."""
+    if container.volumes is None:
+        return True
+    shared = (volume for volume in container.volumes if volume.source or volume.is_lasting is None)
+    return any(_may_be_data_folder(posixpath.basename(volume.target)) for volume in shared)
+
+
 def _may_be_data_folder(name: str) -> bool:
     """Return whether the last part of a mount's target may name a data folder. A name with a dot counts as a file."""
     return "." not in name and name not in _CONFIG_FOLDERS

@@ -51,6 +51,8 @@ class DiscoveryMember(Settings):
     backup: At | None = None
     #: Whether the repository shows that the broker shares neither a store nor a cluster with its replicas.
     is_independent: bool = False
+    #: Whether its configuration names a cluster, a backup or a store that its replicas may share.
+    has_shared_settings: bool = False
     #: The names of the processes that the broker stands for, if it runs in a container.
     replicas: Sequence[str] = ()
 

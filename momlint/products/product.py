@@ -49,6 +49,8 @@ class Product(NamedTuple):
     #: Names ``(container: Container, context: ReaderContext) -> BrokerBuilder | None``, which returns None if the
     #: container does not run this product.
     launch: str | None = None
+    #: ``(builder, container) -> Isolation | None`` returns None if the settings join the container's replicas.
+    isolation: str | None = None
     #: The markers that start a comment. ``<!--`` also means that a file may be XML.
     comments: tuple[str, ...] = ("#",)
     #: A regular expression for the names of the images whose tags are versions of the product.

@@ -14,6 +14,7 @@ from momlint.products.identification import identify
 from momlint.products.naming import stem_of
 from momlint.products.product import Product
 from momlint.products.registry import MANAGED_SERVICES, PRODUCTS, is_cluster_server
+from momlint.source.choices import SeparateReplicas
 from momlint.source.files import File
 
 #: The ordinal of the first replica, as in ``broker-0``.
@@ -43,6 +44,7 @@ def read_container(container: Container, context: ReaderContext) -> Broker | Non
         builder = load(product.launch)(container, context._replace(version=version))
         if builder is not None:
             _replicate(builder, container)
+            builder.separate_replicas = _separate_replicas(builder, container, product)
             return _finished(builder, product)
     return None
 
@@ -55,6 +57,13 @@ def _replicate(builder: BrokerBuilder, container: Container) -> None:
         common = [client for client in builder.client_ids if client.explicit and not _FIRST.search(client.name)]
         advice = "put the host name in the client id, or `${node}` in EMQX"
         builder.client_ids += [client._replace(advice=advice) for client in common]
+
+
+def _separate_replicas(builder: BrokerBuilder, container: Container, product: Product) -> SeparateReplicas | None:
+    if container.shared_address is None or product.isolation is None:
+        return None
+    isolation = load(product.isolation)(builder, container)
+    return None if isolation is None else SeparateReplicas(container.shared_address, isolation)
 
 
 def _finished(builder: BrokerBuilder, product: Product) -> Broker:

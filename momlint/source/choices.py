@@ -51,3 +51,32 @@ class AddressChoice(NamedTuple):
     at_head: bool
     brokers: tuple[str, ...]
     cause: ChoiceCause
+
+
+class SharedAddress(NamedTuple):
+    """The `hosts` that lead to any of the replicas of a workload. `location` is the number of replicas."""
+
+    workload: str
+    replicas: int
+    location: tuple[str, Span]
+    hosts: frozenset[str]
+    #: The container ports to which a load balancer forwards connections. A name in DNS alone has none.
+    balanced_ports: frozenset[int] = frozenset()
+    #: Whether one replica runs until an autoscaler adds the others.
+    is_autoscaled: bool = False
+
+
+class Isolation(NamedTuple):
+    """States that nothing in a broker's settings joins its replicas."""
+
+    #: How to join them. It is empty if the product has no clusters.
+    advice: str = ""
+    #: What else may join them, as a clause that follows "unless".
+    doubt: str = ""
+
+
+class SeparateReplicas(NamedTuple):
+    """Replicas that share an address, but no messages."""
+
+    address: SharedAddress
+    isolation: Isolation

@@ -93,3 +93,4 @@ MOM836: E lost-in-restart
 MOM837: W data-not-kept
 MOM838: W impossible-replication
 MOM840: W ignored-setting
+MOM849: W separate-replicas

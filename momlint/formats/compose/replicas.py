@@ -11,6 +11,7 @@ from momlint.base.phrasing import phrase
 from momlint.formats.compose.loading import ComposeModel
 from momlint.formats.compose.networks import replicas
 from momlint.formats.model import Service
+from momlint.source.choices import SharedAddress
 from momlint.source.gaps import Aspect, limited_to
 from momlint.source.origin import Sourced
 
@@ -31,6 +32,10 @@ def expand(model: ComposeModel, services: list[Service]) -> Iterator[Service]:
         container = service.container
         words = " ".join([container.image_name, *(word.value for word in (*container.entrypoint, *container.command))])
         slots = range(1, int(count.value) + 1 if re.fullmatch(r"[0-9]{1,3}", count.value) else 0)
+        if len(slots) > 1:
+            location = count.source.file, count.span
+            address = SharedAddress(service.name, len(slots), location, _shared_hosts(model.name, service))
+            service.container = container = container._replace(shared_address=address)
         is_free = service.name not in shared and all(f"{service.name}-{slot}" not in model.services for slot in slots)
         if 0 < len(slots) <= MAX_EXPANDED and is_free and re.search(model.sources.products.images.separate, words):
             yield from (_replica(model.name, service, slot) for slot in slots)
@@ -49,7 +54,7 @@ def _replica(project: str, service: Service, slot: int) -> Service:
     """Return one replica. Only the first gets the shared names and ports. `balanced` holds the names that all share."""
     qualified = f"{project}_{service.name}"
     fields = {"task.slot": str(slot), "service.name": qualified}
-    numbered = re.compile(rf"{re.escape(project)}[-_]{re.escape(service.name.lower())}[-_](\d+)(?:\..+)?")
+    numbered = _numbered_host(project, service)
 
     def fill(text: str) -> str:
         return _TEMPLATE.sub(lambda match: fields.get(match[1].lower(), f"{qualified}.{slot}"), text)
@@ -74,7 +79,15 @@ def _replica(project: str, service: Service, slot: int) -> Service:
         networks={key: frozenset(map(fill, filter(answers_to, hosts))) for key, hosts in service.networks.items()},
         published=service.published if slot == 1 else {},
         bound=service.bound if slot == 1 else {},
-        balanced=frozenset(
-            host for hosts in service.networks.values() for host in hosts if not numbered.fullmatch(host)
-        ),
+        balanced=_shared_hosts(project, service),
     )
+
+
+def _numbered_host(project: str, service: Service) -> re.Pattern[str]:
+    """Return the pattern for the name of one container. Group 1 is its number."""
+    return re.compile(rf"{re.escape(project)}[-_]{re.escape(service.name.lower())}[-_](\d+)(?:\..+)?")
+
+
+def _shared_hosts(project: str, service: Service) -> frozenset[str]:
+    numbered = _numbered_host(project, service)
+    return frozenset(host for hosts in service.networks.values() for host in hosts if not numbered.fullmatch(host))

@@ -20,6 +20,7 @@ from momlint.formats.ecs.resources import AwsResource, EcsResources, integer, kn
 from momlint.formats.ecs.storage import with_storage
 from momlint.formats.known_products import BrokerSummary, Products
 from momlint.formats.model import Project, Service
+from momlint.source.choices import SharedAddress
 from momlint.source.gaps import Effect, with_effect
 from momlint.source.values import Invalid, Scalar, Table, walk
 
@@ -99,6 +100,7 @@ class _Reader:
         replicas = count if owner.properties.scalar("desiredcount") else 1
         brokers = []
         for service in services:
+            service.container = service.container._replace(shared_address=_shared_address(workload, count))
             summary = products.broker_in(service.container, service.files)
             if summary and summary.kind in products.kinds:
                 brokers.append((service, summary))
@@ -195,6 +197,15 @@ def _aliases(definition: Table, siblings: Sequence[Table]) -> frozenset[str]:
     name = definition.string("name").lower()
     links = (link.value.lower().split(":") for sibling in siblings for link in sibling.scalars("links"))
     return frozenset(["/", *(link[-1] for link in links if link[0] == name)])
+
+
+def _shared_address(workload: _Workload, count: int | None) -> SharedAddress | None:
+    at = workload.owner.properties.scalar("desiredcount")
+    if at is None or count is None or count < 2 or not workload.names:
+        return None
+    hosts = frozenset(host.name.lower() for host in workload.names)
+    ports = frozenset(host.target for host in workload.names if host.target)
+    return SharedAddress(workload.owner.name.value, count, (at.source.file, at.span), hosts, ports)
 
 
 def _is_configured(service: Service, summary: BrokerSummary) -> bool:

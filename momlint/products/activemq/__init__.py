@@ -39,6 +39,7 @@ ACTIVEMQ = Product(
     detect=_detect,
     read=f"{__name__}.reader:read",
     launch=f"{__name__}.launch:launch",
+    isolation=f"{__name__}.launch:isolation",
     comments=("<!--",),
     images=r"apache/activemq(?:-classic)?|(?:rmohr|webcenter|symptoma)/activemq",
     packaging=f"{__name__}.packaging:PACKAGING",

@@ -73,7 +73,12 @@ def has_own_store(container: Container | None, root: XmlElement | None = None) -
     """
     if container is None or not is_stock(container) or may_share_folder(container):
         return False
-    return root is None or not any(_REMOTE_STORE.search(element.name) for element in root.walk())
+    return root is None or not has_remote_store(root)
+
+
+def has_remote_store(root: XmlElement) -> bool:
+    """Return whether a configuration keeps its messages or its lock outside its own files."""
+    return any(_REMOTE_STORE.search(element.name) for element in root.walk())
 
 
 def loading_prerequisites(container: Container, at: At, named: str | None) -> Iterator[Prerequisite]:

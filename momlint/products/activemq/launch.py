@@ -14,9 +14,11 @@ from momlint.products.activemq.model import ActiveMqSettings
 from momlint.products.activemq.persistence import stock_journal
 from momlint.products.activemq.reader import read
 from momlint.products.builder import BrokerBuilder
+from momlint.products.container_files import may_share_volume
 from momlint.products.context import ReaderContext
 from momlint.products.journals import Journal
 from momlint.products.script_launch import LaunchSignature, ScriptLaunch
+from momlint.source.choices import Isolation
 
 _SIGNATURE: Final = LaunchSignature(
     image=r"^(?!.*artemis).*active-?mq",
@@ -62,6 +64,14 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
     if has_own_file and is_stock(container):
         broker.listen_only_on(_STOCK_PORTS)
     return broker
+
+
+def isolation(broker: BrokerBuilder, container: Container) -> Isolation | None:
+    """Describe replicas that have no network connector, and do not wait for the lock of one store."""
+    settings = broker.settings_as(ActiveMqSettings)
+    if settings.connectors or settings.has_shared_settings or may_share_volume(container):
+        return None
+    return Isolation("give them a shared store or network connectors")
 
 
 def _check_unknown_folder(startup: ScriptLaunch) -> None:

@@ -16,7 +16,7 @@ from momlint.products.activemq.audit import read_audits
 from momlint.products.activemq.config import ActiveMqConfig, attribute
 from momlint.products.activemq.connectors import DECLARE_PEERS, read_connector
 from momlint.products.activemq.forwards import read_forwards
-from momlint.products.activemq.image import has_own_store, store_prerequisites
+from momlint.products.activemq.image import has_own_store, has_remote_store, store_prerequisites
 from momlint.products.activemq.logins import read_users
 from momlint.products.activemq.model import NetworkConnector
 from momlint.products.activemq.multicast import group_of
@@ -58,6 +58,7 @@ def read(file: File, context: ReaderContext, container: Container | None = None)
         config.settings.journals[key] = read_journal(config, root, element)
         config.settings.queues[key] = [*declared_queues(element)]
     config.settings.is_independent = not config.partial and has_own_store(container, root)
+    config.settings.has_shared_settings = has_remote_store(root)
     if not broker.nodes:
         broker.nodes.append(Node("", TOP))
         broker.ports_known = False

@@ -58,6 +58,7 @@ ARTEMIS = Product(
     detect=_detect,
     read=f"{__name__}.reader:read",
     launch=f"{__name__}.launch:launch",
+    isolation=f"{__name__}.launch:isolation",
     comments=("<!--", "#"),
     images="apache/(?:activemq-)?artemis|vromero/activemq-artemis",
     packaging=f"{__name__}.packaging:PACKAGING",

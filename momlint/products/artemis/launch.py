@@ -20,8 +20,10 @@ from momlint.products.artemis.instance import instance_configs, report_replaceme
 from momlint.products.artemis.model import ArtemisServer
 from momlint.products.artemis.reader import read_layers
 from momlint.products.builder import BrokerBuilder
+from momlint.products.container_files import may_share_volume
 from momlint.products.context import ReaderContext
 from momlint.products.script_launch import LaunchSignature, ScriptLaunch
+from momlint.source.choices import Isolation
 from momlint.source.files import File
 from momlint.source.generated import TextBuilder, embedded
 from momlint.source.template_variables import unknown_names
@@ -110,6 +112,13 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
         if is_stock(container) and broker.is_fully_read and not may_move_ports:
             broker.listen_only_on(_STOCK_PORTS)
     return broker
+
+
+def isolation(broker: BrokerBuilder, container: Container) -> Isolation | None:
+    """Describe replicas that have no cluster connection, no HA policy and no shared store."""
+    if broker.settings_as(ArtemisServer).has_shared_settings or may_share_volume(container):
+        return None
+    return Isolation("give them a `cluster-connection`")
 
 
 def _is_inline_config(text: str, container: Container) -> bool:

@@ -86,7 +86,10 @@ def read_layers(
     # The operator's properties stand for its whole `broker.xml`.
     is_complete = not config.partial and (xml is not None or (container is not None and is_operated(container)))
     config.server.journal = read_journal(broker, core, container, is_complete=is_complete)
-    config.server.is_independent = has_own_store(container) and not (config.partial or any(core.all(*_SHARING)))
+    config.server.has_shared_settings = any(core.all(*_SHARING))
+    config.server.is_independent = has_own_store(container) and not (
+        config.partial or config.server.has_shared_settings
+    )
     return broker
 
 

@@ -72,6 +72,7 @@ KAFKA = Product(
     detect=_is_server,
     read=f"{__name__}.nodes.server_reader:read",
     launch=f"{__name__}.nodes.server_launch:launch",
+    isolation=f"{__name__}.clustering.forming:isolation",
     is_cluster_server=True,
     managed_resources=f"{__name__}.packaging.strimzi_managed:describe",
 )

@@ -84,6 +84,7 @@ NATS = Product(
     detect=_detect,
     read=f"{__name__}.reader:read",
     launch=f"{__name__}.launching:launch",
+    isolation=f"{__name__}.lone_servers:isolation",
     comments=("#", "//"),
     images=r"(?:^|library/|docker\.io/|bitnami/|bitnamilegacy/)nats|synadia/nats-server",
     packaging=f"{__name__}.packaging:PACKAGING",

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from momlint.formats.containers import Container
+from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
 from momlint.products.lone_members import report_lone_member
 from momlint.products.nats.server import server_of
+from momlint.source.choices import Isolation
 
 
 def check_lone_servers(linker: Linker) -> None:
@@ -25,3 +28,11 @@ def check_lone_servers(linker: Linker) -> None:
     for broker, addresses in routes.items():
         if broker not in dialled:
             report_lone_member(broker, addresses, routes, linker)
+
+
+def isolation(broker: BrokerBuilder, _container: Container) -> Isolation | None:
+    """Describe replicas that dial no other server. A route, a gateway or a leaf connection may join them."""
+    server = server_of(broker)
+    if server.urls or server.routes or server.gateways or server.leaves:
+        return None
+    return Isolation("list the replicas under `cluster.routes`")

@@ -37,5 +37,6 @@ QPID = Product(
     detect=_detect,
     read=f"{__name__}.reader:read",
     launch=f"{__name__}.launching:launch",
+    isolation=f"{__name__}.launching:isolation",
     packaging=f"{__name__}.packaging:PACKAGING",
 )

@@ -22,6 +22,7 @@ from momlint.products.qpid.reader import read_router
 from momlint.products.qpid.security import certificate_prerequisites, is_stock
 from momlint.products.qpid.syntax import parse
 from momlint.products.settings import add_text, open_config, report_unread
+from momlint.source.choices import Isolation
 from momlint.source.files import File
 from momlint.source.generated import embedded
 from momlint.source.origin import Sourced
@@ -72,6 +73,14 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
             group = application or f"{container.service.file}:{container.service.span.start.line}"
             router_of(broker).mesh = Token(f"{context.variables.get('POD_NAMESPACE')}/{group}", at)
     return broker
+
+
+def isolation(broker: BrokerBuilder, _container: Container) -> Isolation | None:
+    """Describe replicas that connect neither to each other, nor to another router or a broker."""
+    router = router_of(broker)
+    if router.mesh or router.connectors:
+        return None
+    return Isolation("link them with `inter-router` connectors")
 
 
 def _from_variable(setting: Sourced, container: Container, context: ReaderContext) -> tuple[BrokerBuilder, list[int]]:

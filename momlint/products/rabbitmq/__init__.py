@@ -65,6 +65,7 @@ RABBITMQ = Product(
     detect=_detect,
     read=f"{__name__}.reader:read",
     launch=f"{__name__}.launch:launch",
+    isolation=f"{__name__}.clustering.forming:isolation",
     comments=("#", "%%", "%"),
     images=r"^rabbitmq|(?:library|docker\.io|bitnami|bitnamilegacy|amd64|arm\d+v\d)/rabbitmq",
     packaging=f"{__name__}.packaging:PACKAGING",

@@ -9,15 +9,16 @@ from pathlib import PurePath
 from momlint.base.hosts import ASSIGNED_PORT, CLUSTER_NETWORK, DEFAULT_NAMESPACE
 from momlint.base.phrasing import phrase
 from momlint.formats.known_products import Products
-from momlint.formats.kubernetes import ROUTES
+from momlint.formats.kubernetes import ROUTES, WORKLOADS
 from momlint.formats.kubernetes.addresses.claims import addresses_in
 from momlint.formats.kubernetes.addresses.nodes import node_names, publish, uses_host_network
 from momlint.formats.kubernetes.addresses.outer_names import annotated, route_host
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
 from momlint.formats.kubernetes.model.objects import ExposedAddress, KubernetesObject, number, tables
-from momlint.formats.kubernetes.model.workloads import POD_INDEX, POD_NAME, selector
+from momlint.formats.kubernetes.model.workloads import POD_INDEX, POD_NAME, replica_count, selector
 from momlint.formats.kubernetes.parsing.fields import resource_gaps
 from momlint.formats.model import Service
+from momlint.source.choices import SharedAddress
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Table
 
@@ -79,7 +80,7 @@ def connect(cluster: KubernetesCluster, services: Mapping[Pod, Service], exposur
                 for pod in selection.replicas(resource):
                     services[pod].balanced |= hosts[_group_of(pod)]
                     if selector(resource).keys().isdisjoint((POD_NAME, POD_INDEX)):
-                        services[pod].container = services[pod].container._replace(has_shared_address=True)
+                        _share(resource, pod, services[pod], hosts[_group_of(pod)])
     for route in cluster.of_kind(*ROUTES):
         with cluster.reading(route):
             _route(cluster, route, selection, services)
@@ -98,6 +99,25 @@ def connect(cluster: KubernetesCluster, services: Mapping[Pod, Service], exposur
                 _name_pod(pod, service, cluster.project.file, cluster.products)
                 service.shares_network = "host" if uses_host_network(pod) else None
             publish(cluster, pod, services.get(pod.main or pod, service))
+
+
+def _share(resource: KubernetesObject, pod: Pod, service: Service, hosts: set[str]) -> None:
+    """Record that the `hosts` of a Service lead to every replica of a pod's workload."""
+    service.container = service.container._replace(has_shared_address=True)
+    workload = pod.owner
+    if workload.kind not in WORKLOADS:
+        return
+    stated = replica_count(workload.spec) or 1
+    replicas = max(stated, pod.replicas or 1)
+    if replicas == 1:
+        return
+    at = workload.spec.scalar("replicas") or workload.name
+    address = service.container.shared_address or SharedAddress(
+        workload.name.value, replicas, (at.source.file, at.span), frozenset(), is_autoscaled=stated == 1
+    )
+    ports = address.balanced_ports.union(filter(None, forwarded_ports(resource, pod).values()))
+    address = address._replace(hosts=address.hosts | hosts, balanced_ports=ports)
+    service.container = service.container._replace(shared_address=address)
 
 
 def host_aliases(spec: Table) -> dict[str, str]:

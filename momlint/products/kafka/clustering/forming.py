@@ -35,6 +35,7 @@ from momlint.products.kafka.model.servers import (
 )
 from momlint.products.kafka.nodes.listeners import ListenerPlan
 from momlint.products.kafka.nodes.starting import unmet
+from momlint.source.choices import Isolation
 from momlint.source.stores import majority
 
 #: Each fault comes with the server that has the wrong setting.
@@ -81,12 +82,23 @@ def zookeeper_ports(container: Container) -> frozenset[int] | None:
     return frozenset([port] if port else [])
 
 
+def isolation(broker: BrokerBuilder, _container: Container) -> Isolation | None:
+    """Describe replicas that each are their own controller, or have their own ZooKeeper."""
+    server = broker.settings_as(KafkaServer)
+    hosts = [address.host for address in server.coordinators()]
+    if server.is_declared or not hosts or not all(map(is_loopback, hosts)):
+        return None
+    return Isolation("give each its own id and address, and all the same controllers")
+
+
 def check_cluster(servers: Sequence[Broker], builders: Mapping[str, BrokerBuilder], peers: Peers) -> None:
     """Give the builder of each server the prerequisite that it joins its cluster."""
     for broker in servers:
         server = broker.settings_as(KafkaServer)
         is_refused = any(need.is_met is False and not need.doubt for need in broker.prerequisites)
         if server.is_declared or not (server.is_validated and server.processes and broker.is_fully_read) or is_refused:
+            return
+        if broker.separate_replicas:
             return
     cluster = _Cluster(servers, peers)
     faults = cluster.first_faults()

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.formats.containers import Container
 from momlint.network.addresses import read_address
 from momlint.products.builder import BrokerBuilder
 from momlint.products.linker import Linker
@@ -17,8 +18,24 @@ from momlint.products.lone_members import cannot_join, report_lone_member
 from momlint.products.rabbitmq.model import has_unread_packaging, rabbit
 from momlint.products.rabbitmq.nodes.node_facts import first_label
 from momlint.products.rabbitmq.nodes.node_identity import NodeIdentity
+from momlint.source.choices import Isolation
 
 _COOKIE_ADVICE: Final = "give all nodes one secret cookie, in `/var/lib/rabbitmq/.erlang.cookie` or a variable"
+
+
+def isolation(broker: BrokerBuilder, container: Container) -> Isolation | None:
+    """Describe replicas that neither discover nor name a peer. No command can join nodes with different cookies."""
+    node = rabbit(broker).node
+    if node is None or node.facts is None or node.facts.discovers_peers or node.members or node.has_unknown_member:
+        return None
+    if "AUTOCLUSTER_TYPE" in container.environment:
+        return None
+    doubt = ""
+    if node.identity is None:
+        doubt = "a script or a file that was not read joins them"
+    elif node.identity.cookie != "" or node.identity.cookie_volume:
+        doubt = "someone runs `rabbitmqctl join_cluster`"
+    return Isolation("set `cluster_formation.peer_discovery_backend` and give them one cookie", doubt)
 
 
 def check_cluster(nodes: Sequence[BrokerBuilder], linker: Linker) -> None:

@@ -13,6 +13,8 @@ from momlint.source.stores import DataFolder, Location, StoreSetting
 
 _RECONCILIATION: Final = "quorum_queue.continuous_membership_reconciliation"
 _FORMATION: Final = r"cluster_formation|cluster_nodes|autocluster"
+#: The settings of any other back end have no effect unless it is selected.
+_DISCOVERY_KEY: Final = r"cluster_formation\.(?:peer_discovery_backend|classic_config\.)|cluster_nodes|autocluster"
 
 
 class NodeFacts(NamedTuple):
@@ -54,7 +56,7 @@ def read_facts(config: NodeConfig, loading: Loading, *, joins_nodes: bool) -> No
     container, startup, data = config.container, config.startup, NodeData(config)
     service, is_operated = container.service, config.distribution == "operator"
     names = tuple(container.member_names)
-    has_formation = any(re.match(_FORMATION, key) and "size_hint" not in key for key in config.settings)
+    has_formation = any(re.match(_DISCOVERY_KEY, key) for key in config.settings)
     discovers_peers = is_operated or has_formation or config.erlang_sets(_FORMATION)
     # Replicas without these settings are separate brokers, unless a script that momlint does not see joins them.
     has_replicas = is_operated or (len(names) > 1 and (discovers_peers or joins_nodes))
