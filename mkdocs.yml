@@ -115,6 +115,7 @@ nav:
       - Placement rules: reference/placement.md
       - Restarts: reference/restarts.md
       - Changes: reference/changes.md
+      - Renames: reference/renames.md
       - Topology files: reference/topology-files.md
       - Topology keys: reference/topology-keys.md
       - Bridged topologies: reference/bridged-topologies.md

@@ -302,7 +302,11 @@ class Run:
     def _indexed_inputs(self, key: object, named: dict[str, str]) -> dict[str, str] | None:
         """Return the inputs of the current folder, if the cache shows that no changed file affects any of them."""
         changed = self._changed_paths()
-        if self._results is None or changed is None or (self._base is not None and self._base.may_matter(named)):
+        if (
+            self._results is None
+            or changed is None
+            or (self._base is not None and self._base.may_matter(named, self.options))
+        ):
             return None
         index = self._results.get(
             key, lambda index: changed.isdisjoint(index["used"]) and named.items() <= index["kinds"].items()

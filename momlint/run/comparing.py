@@ -20,7 +20,7 @@ from momlint.base.old_files import is_old, plain_name
 from momlint.base.phrasing import Phrase
 from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
-from momlint.findings import Finding, Proof, Report
+from momlint.findings import Finding, Problem, Proof, Report
 from momlint.inputs.discovery.discover import STDIN
 from momlint.inputs.discovery.ignored import IGNORED
 from momlint.inputs.model import Unit, Workspace
@@ -33,9 +33,12 @@ from momlint.run.affected import is_within, may_supply_values
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.base_copy import BaseCopy, text_of
 from momlint.run.edited_files import EditedFiles, edited_files, relative_name
-from momlint.run.git import GitRepository
-from momlint.run.revision import copy_of_entries
-from momlint.source.decoding import Text
+from momlint.run.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
+from momlint.run.moves import files_at, former_paths, moved_files
+from momlint.run.renames import RenameCheck
+from momlint.run.revision import blob_reader, copy_of_entries
+from momlint.run.uncompared import changed_submodules, moved_part
+from momlint.source.decoding import Text, decode
 from momlint.verdict import BASE_RUNS
 
 if TYPE_CHECKING:
@@ -68,10 +71,17 @@ class BaseComparison:
         self._edited: set[str] = set()
         #: The paths of the run that have inputs in the base.
         self._former_paths: set[str] = set()
+        self._files: EditedFiles | None = None
+        self._renames: RenameCheck | None = None
+        #: Reads a file of the base that the copy may lack.
+        self._read_blob: Callable[[TreeEntry], bytes]
 
-    def may_matter(self, named_inputs: Mapping[str, str]) -> bool:
+    def may_matter(self, named_inputs: Mapping[str, str], options: Options) -> bool:
         """Return whether the files of ``--changed`` may have an effect, even if no deployment reads them now."""
-        return bool(named_inputs) or any(map(may_supply_values, self.arguments.paths))
+        if named_inputs or any(map(may_supply_values, self.arguments.paths)):
+            return True
+        with paused(), blob_reader(self._repository, self._ref, options.max_bytes) as self._read_blob:
+            return bool(self._rename_check(set(), options).replacements)
 
     def explains(self, failure: str) -> bool:
         """Return whether a failure only says that a path has lost its inputs."""
@@ -90,16 +100,23 @@ class BaseComparison:
             with paused():
                 edited = self._edited_files(options.max_bytes)
                 self._units, self._edited = units, {*edited.paths}
+                self._read_blob = stack.enter_context(blob_reader(self._repository, self._ref, options.max_bytes))
+                self._renames = self._rename_check(used, options)
+                uncompared = [*changed_submodules(self._repository, edited, self.arguments.paths, used, workspace)]
                 relevant = self._relevant(edited, used.union(kinds))
                 if relevant:
+                    former, parts = self._moved_paths(edited, workspace)
+                    uncompared += parts
                     copying = copy_of_entries(self._repository, self._ref, edited.entries, options.max_bytes)
                     self._copy = BaseCopy(stack.enter_context(copying), self.arguments, workspace)
-                    self._prepare(self._copy, edited, used, kinds)
+                    self._prepare(self._copy, edited, used, kinds, former)
             if self._copy is not None:
                 compare = partial(self._compare, self._copy, relevant, kinds, units, options)
                 self._result = guarded(
                     partial(workspace.in_time, compare, len(kinds) * _READINGS), min(relevant), options
                 )
+            for problem in uncompared:
+                add_problem(self._result, problem, os.curdir, options)
             try:
                 yield
             finally:
@@ -110,6 +127,10 @@ class BaseComparison:
         """Build the report from the results of the units and the effects of the change."""
         own, results = self._result, [*results]
         versions = FileVersions(partial(self._text_of, options.workspace()))
+        with paused():
+            renamed = guarded(partial(self._find_renames, results, options), self.arguments.paths[0], options)
+        own.findings += renamed.findings
+        results.append(replace(renamed, findings=[]))
         own.findings = [_selected(finding, versions, options) for finding in own.findings]
         own.findings = [finding for finding in own.findings if not versions.has_new_comment(finding)]
         own.inputs = tuple({finding.file for finding in own.findings})
@@ -122,7 +143,18 @@ class BaseComparison:
         for result in results:
             result.findings = [_selected(finding, versions, options) for finding in result.findings]
             own.sources |= _missing_sources(result, versions)
+            # Only a finding of its own deployment can stop the proof of a requirement.
+            required = {entry.id for entry in result.proof.requirements}
+            result.findings += (finding for finding in own.findings if required.intersection(finding.concerns or ()))
         return merge([*results, own], options)
+
+    def _rename_check(self, used: set[str], options: Options) -> RenameCheck:
+        read = partial(self._text_of, options.workspace())
+        return RenameCheck(self._edited_files(options.max_bytes), self.arguments, used, read, options)
+
+    def _find_renames(self, results: Sequence[FileResult], options: Options) -> FileResult:
+        assert self._renames is not None
+        return self._renames.check(self._units, results)
 
     def _raise_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
         changed = (result for result in results if not self._edited.isdisjoint(result.inputs))
@@ -147,12 +179,17 @@ class BaseComparison:
         return result
 
     def _edited_files(self, max_bytes: int) -> EditedFiles:
+        self._files = self._files or self._list_edits(max_bytes)
+        return self._files
+
+    def _list_edits(self, max_bytes: int) -> EditedFiles:
         if self._repository.precedes_history(self._ref):
             self._note(f"--base: there is no commit at `{self._ref}` yet, so every file is new")
-            return EditedFiles({}, set(), set(), set())
+            return EditedFiles()
         edited = edited_files(self._repository, self._ref, max_bytes)
         if self._repository.is_ahead(self._ref):
-            self._note(f"--base: `{self._ref}` has commits that HEAD lacks, and they count as undone; merge them first")
+            advice = f"merge them first, or use `--base {self._ref}...HEAD`"
+            self._note(f"--base: `{self._ref}` has commits that HEAD lacks, and they count as undone; {advice}")
         return edited
 
     def _relevant(self, edited: EditedFiles, used: set[str]) -> set[str]:
@@ -163,14 +200,34 @@ class BaseComparison:
         named = {*map(real_path, self.arguments.paths)}
         return {file for file in files if is_within(file, named)}
 
-    def _prepare(self, copy: BaseCopy, edited: EditedFiles, used: set[str], kinds: Mapping[str, str]) -> None:
-        """Add the files without a history to the copy, and find its inputs."""
+    def _moved_paths(self, edited: EditedFiles, workspace: Workspace) -> tuple[list[str], list[Problem]]:
+        """Return the old names of the run's paths, and a problem for each path that has only a part of a folder."""
+        paths = self.arguments.paths
+        new_paths = [] if self.arguments.changed else [path for path in paths if not files_at([path], edited.old_files)]
+        if not new_paths:
+            return [], []
+        moves = moved_files(edited.added, edited.deleted, partial(self._text_of, workspace))
+        unchecked = edited.present - files_at(paths, edited.present)
+        elsewhere = [moves.get(file, file) for file in unchecked if may_supply_values(file)]
+        followed, problems = [], []
+        for path in new_paths:
+            for former in sorted(former_paths(path, moves)):
+                if files_at([former], elsewhere):
+                    problems.append(moved_part(path, former, min(files_at([path], moves))))
+                else:
+                    followed.append(former)
+        return followed, problems
+
+    def _prepare(
+        self, copy: BaseCopy, edited: EditedFiles, used: set[str], kinds: Mapping[str, str], former: Sequence[str]
+    ) -> None:
+        """Add the files without a history to the copy, and find its inputs, also at the `former` paths."""
         shared = copy.share(used.union(self._ignored_files()) - edited.added)
         for submodule in copy.submodules:
             if any(is_within(file, [str(submodule)]) for file in shared):
                 self._note(f"--base: the changes in the submodule {relative_name(submodule)} are not checked")
         paths = self.arguments.paths
-        searched = [os.curdir, *paths] if self.arguments.changed else paths
+        searched = [os.curdir, *paths] if self.arguments.changed else [*paths, *former]
         unsearched = {file for file in shared if kinds.get(file, IGNORED) == IGNORED}
         self._former_paths = copy.search([*dict.fromkeys(searched)], unsearched, self.arguments)
 
@@ -186,7 +243,16 @@ class BaseComparison:
     def _text_of(self, workspace: Workspace, file: str) -> Text | None:
         if not is_old(file):
             return text_of(file, workspace)
-        return self._copy.text_of(plain_name(file)) if self._copy else None
+        if self._copy and (text := self._copy.text_of(plain_name(file))):
+            return text
+        entry = self._edited_files(workspace.max_bytes).old_files.get(plain_name(file))
+        if entry is None or entry.mode in (SUBMODULE, SYMLINK):
+            return None
+        try:
+            return decode(self._read_blob(entry))[0]
+        except UsageError as error:  # No deployment needs the file, so the run goes on.
+            self._note(f"{error}; {plain_name(file)} is not compared")
+            return None
 
     def _relative(self, path: str) -> str:
         top = self._repository.work_tree

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import hashlib
 import os
-from typing import NamedTuple
+from dataclasses import dataclass, field
+from functools import cache
 
 from momlint.base.access import read_regular
 from momlint.run.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
@@ -20,13 +21,20 @@ _NEVER_READ = (
 _SHA1_DIGITS = 40
 
 
-class EditedFiles(NamedTuple):
-    """The differences, by path from the current folder. `entries` has the revision's files, by path from its top."""
+@dataclass
+class EditedFiles:
+    """The differences, by path from the current folder. They omit the files from which no reader takes a value."""
 
-    entries: dict[str, TreeEntry]
-    added: set[str]
-    modified: set[str]
-    deleted: set[str]
+    #: The revision's files, by path from its top.
+    entries: dict[str, TreeEntry] = field(default_factory=dict)
+    added: set[str] = field(default_factory=set)
+    modified: set[str] = field(default_factory=set)
+    deleted: set[str] = field(default_factory=set)
+    #: The omitted files that both versions have.
+    unhashed: set[str] = field(default_factory=set)
+    #: All files of the revision, and all of the work tree.
+    old_files: dict[str, TreeEntry] = field(default_factory=dict)
+    present: set[str] = field(default_factory=set)
 
     @property
     def paths(self) -> set[str]:
@@ -37,21 +45,28 @@ class EditedFiles(NamedTuple):
 def edited_files(repository: GitRepository, ref: str, max_bytes: int) -> EditedFiles:
     """Compare a revision with the work tree. A file that a sparse checkout omits is in neither version."""
     entries, present = repository.entries(ref), repository.present_files()
-    edited = EditedFiles({}, set(), set(), set())
+    edited, folder_name = EditedFiles(), cache(relative_name)
     for name in sorted(entries.keys() | present.keys()):
-        if name.endswith((*_NEVER_READ, "/")):
-            continue
         path, entry = os.path.join(repository.work_tree, name), entries.get(name)
         exists = os.path.lexists(path)
-        if entry is None:
-            if exists:
-                edited.added.add(relative_name(path))
-        elif exists or not present.get(name):
+        if name.endswith("/") or (present.get(name) and not exists):
+            continue
+        file = f"{folder_name(os.path.dirname(path))}/{os.path.basename(path)}".removeprefix("./")
+        if exists:
+            edited.present.add(file)
+        if entry is not None:
+            edited.old_files[file] = entry
+        if name.endswith(_NEVER_READ):
+            if exists and entry is not None:
+                edited.unhashed.add(file)
+        elif entry is not None:
             edited.entries[name] = entry
             if not exists:
-                edited.deleted.add(relative_name(path))
-            elif not _has_content(path, entry, max_bytes):
-                edited.modified.add(relative_name(path))
+                edited.deleted.add(file)
+            elif not has_content(path, entry, max_bytes):
+                edited.modified.add(file)
+        elif exists:
+            edited.added.add(file)
     return edited
 
 
@@ -60,7 +75,8 @@ def relative_name(path: str | os.PathLike[str]) -> str:
     return os.path.relpath(path).replace(os.sep, "/")
 
 
-def _has_content(path: str, entry: TreeEntry, max_bytes: int) -> bool:
+def has_content(path: str, entry: TreeEntry, max_bytes: int) -> bool:
+    """Return whether a file of the work tree equals an entry of a revision."""
     if entry.mode == SUBMODULE:
         return True
     try:

@@ -41,10 +41,8 @@ class GitRepository(NamedTuple):
         return cls(Path(top.removesuffix("\n")))
 
     def entries(self, ref: str) -> dict[str, TreeEntry]:
-        """Return the files of a revision."""
-        tree = self._resolved(f"{ref}^{{tree}}")
-        if tree is None:
-            raise UsageError(f"--base: there is no revision `{ref}`; {self._how_to_get(ref)}")
+        """Return the files of a revision. ``main...HEAD`` stands for the merge base."""
+        tree = self._required(self._merge_base(ref) if "..." in ref else ref, "tree")
         entries = {}
         for line in self._output(not_fetched(ref), "ls-tree", "-rz", tree).split("\0")[:-1]:
             header, _, name = line.partition("\t")
@@ -77,6 +75,16 @@ class GitRepository(NamedTuple):
         options = "-z", "--others", "--ignored", "--exclude-standard", "--directory"
         return self._output("Git cannot list the files", "ls-files", *options).split("\0")[:-1]
 
+    def submodules(self) -> dict[str, str]:
+        """Return the commit of each submodule: the one that is checked out, or else the one in the index."""
+        commits = {}
+        for line in self._output("Git cannot list the files", "ls-files", "--stage", "-z").split("\0"):
+            if line.startswith(SUBMODULE):
+                header, _, name = line.partition("\t")
+                ran = self._run(f"--git-dir={name}/.git", "rev-parse", "--verify", "--quiet", "HEAD")
+                commits[name] = ran.stdout.decode().strip() or header.split()[1]
+        return commits
+
     def object_reader(self) -> subprocess.Popen[bytes]:
         """Start ``git cat-file --batch``."""
         command, pipe = [*_GIT, "cat-file", "--batch"], subprocess.PIPE
@@ -84,11 +92,28 @@ class GitRepository(NamedTuple):
             command, cwd=self.work_tree, env=os.environ | _OFFLINE, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL
         )
 
+    def _merge_base(self, ref: str) -> str:
+        """Return the last common commit of ``A...B``. As in Git, an omitted side is ``HEAD``."""
+        first, second = (side or "HEAD" for side in ref.split("...", 1))
+        commits = self._required(first, "commit"), self._required(second, "commit")
+        if self.is_ahead(second):
+            raise UsageError(f"--base: momlint checks the work tree, so check out `{second}` first")
+        failure = f"`{first}` and `{second}` have no common commit"
+        if self._is_shallow():
+            failure += "; this clone is shallow, so run `git fetch --unshallow`"
+        return self._output(failure, "merge-base", *commits).strip()
+
+    def _required(self, ref: str, kind: str) -> str:
+        object_id = self._resolved(f"{ref}^{{{kind}}}")
+        if object_id is None:
+            raise UsageError(f"--base: there is no revision `{ref}`; {self._how_to_get(ref)}")
+        return object_id
+
     def _how_to_get(self, ref: str) -> str:
         """Return the advice for a revision that the repository lacks."""
         name = re.split(r"[~^]", ref)[0]
         if not re.fullmatch(r"[\w@][\w./@+#-]*", name) or ".." in name:
-            return "name one branch, tag or commit, as in `--base origin/main`"
+            return "name one branch, tag or commit, as in `--base origin/main`, or a merge base, as in `main...HEAD`"
         is_shallow = self._is_shallow()
         if self._resolved(f"{name}^{{commit}}") is not None:
             if not is_shallow:
@@ -137,4 +162,7 @@ class GitRepository(NamedTuple):
 
 def not_fetched(ref: str) -> str:
     """Return the message for a revision whose objects a partial clone lacks."""
-    return f"the files of `{ref}` are not all available; run `git archive {shlex.quote(ref)} >/dev/null` to fetch them"
+    revision = shlex.join(side or "HEAD" for side in ref.split("...", 1))
+    if "..." in ref:
+        revision = f"$(git merge-base {revision})"
+    return f"the files of `{ref}` are not all available; run `git archive {revision} >/dev/null` to fetch them"

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import os
 import subprocess
-from collections.abc import Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -63,6 +64,21 @@ def copy_of_entries(
         except (OSError, ValueError) as error:
             raise UsageError(f"--base: `{ref}` cannot be read: {error}") from error
         yield revision
+
+
+@contextmanager
+def blob_reader(repository: GitRepository, ref: str, max_bytes: int) -> Iterator[Callable[[TreeEntry], bytes]]:
+    """Yield a function that reads a file of revision `ref` without a copy. It may raise `UsageError`."""
+
+    def read(entry: TreeEntry) -> bytes:
+        try:
+            return _blob(git(), entry.object_id, max_bytes)
+        except (_MissingObject, OSError) as error:
+            raise UsageError(f"--base: {not_fetched(ref)}") from error
+
+    with ExitStack() as stack:
+        git = cache(lambda: stack.enter_context(repository.object_reader()))
+        yield read
 
 
 def _require_readable(folder: Path) -> None:

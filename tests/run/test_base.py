@@ -239,6 +239,53 @@ def test_the_advised_command_fetches_a_missing_base(run: Run, repository: Path, 
     assert codes(run, base=ref) == [RECREATED]
 
 
+def test_three_dots_name_the_merge_base(run: Run) -> None:
+    commit({"eu/topics.tf": topic(24)})
+    git("checkout", "-b", "feature", "HEAD^")
+    commit({})
+    assert codes(run, base="main") == [RECREATED]
+    assert codes(run, base="main...HEAD") == []
+    assert run("diff", "--base", "main...HEAD").code == 0
+    assert "check out `main` first" in run("check", "--base", "HEAD...main").err
+    commit({"eu/topics.tf": topic(4)})
+    assert codes(run, base="main...") == codes(run, base="main...feature") == [RECREATED]
+    git("checkout", "--orphan", "unrelated")
+    commit({})
+    assert "have no common commit" in run("check", "--base", "main...HEAD").err
+
+
+@pytest.mark.parametrize(("file", "text", "code"), [("topics.tf", topic, RECREATED), ("a.yaml", kafka_topic, REFUSED)])
+def test_a_renamed_folder_is_followed_from_its_new_path(run: Run, file: str, text: Any, code: str) -> None:
+    commit({f"eu/{file}": text(12)})
+    os.renames("eu", "regions/europe")
+    assert codes(run, "regions/europe") == []
+    write({f"regions/europe/{file}": text(4)})
+    assert codes(run, "regions/europe") == codes(run, "regions") == codes(run) == [code]
+    os.chdir("regions/europe")
+    assert codes(run) == [code]
+
+
+def test_a_part_of_a_divided_folder_is_named_as_not_compared(run: Run) -> None:
+    commit({"eu/bills.tf": topic(3, "bills")})
+    os.renames("eu/bills.tf", "billing/bills.tf")
+    (finding,) = findings(run, "billing")
+    assert finding["message"] == "`billing` is not compared with the base: it has only some of the files of `eu`"
+
+
+def test_a_changed_submodule_is_named_as_not_compared(run: Run) -> None:
+    git("init", "shared")
+    git("-C", "shared", "commit", "--allow-empty", "--message", "first")
+    commit({".gitmodules": '[submodule "shared"]\n\tpath = shared\n\turl = ./shared\n'})
+    assert codes(run) == []
+    git("-C", "shared", "commit", "--allow-empty", "--message", "second")
+    (finding,) = findings(run)
+    assert (finding["code"], finding["file"], finding["span"]["start"]["line"]) == ("MOM848", ".gitmodules", 2)
+    assert codes(run, "eu") == []
+    git("add", "shared")
+    shutil.rmtree("shared/.git")
+    assert findings(run) == [finding]
+
+
 def test_a_base_with_further_commits_gets_a_note(run: Run) -> None:
     commit({"eu/topics.tf": topic(24)})
     git("checkout", "HEAD^")
@@ -250,7 +297,8 @@ def test_a_base_with_further_commits_gets_a_note(run: Run) -> None:
     [
         ("--base HEAD -", "standard input has no Git history"),
         ("--base HEAD . ..", "is outside the repository"),
-        ("--base main...HEAD", "name one branch, tag or commit"),
+        ("--base main..HEAD", "a merge base, as in `main...HEAD`"),
+        ("--base mian...HEAD", "there is no revision `mian`"),
         ("--base=--all", "name one branch, tag or commit"),
         ("--base mian", "`git branch --all`"),
         ("--base HEAD --certificate proof.json", "cannot be used with"),

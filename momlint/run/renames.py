@@ -1,0 +1,95 @@
+"""Runs `momlint.renames` on the files of ``check --base``. Unedited files are scanned only if a name is replaced."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property, partial
+
+from momlint.base.old_files import old_name
+from momlint.inputs.model import Unit
+from momlint.lint import FileResult, Options
+from momlint.lint.results import add_problem
+from momlint.renames.files import is_scanned
+from momlint.renames.mentions import Replacement, mentions_in, replacements_in, showing_only
+from momlint.run.arguments import Arguments
+from momlint.run.edited_files import EditedFiles, has_content
+from momlint.run.moves import files_at, moved_files, path_below
+from momlint.source.decoding import Text
+
+
+class RenameCheck:
+    """The check of the files at a run's paths, and of those that its units have `used`.
+
+    `read` takes the name of a file, or its `old_name`.
+    """
+
+    def __init__(
+        self,
+        edited: EditedFiles,
+        arguments: Arguments,
+        used: set[str],
+        read: Callable[[str], Text | None],
+        options: Options,
+    ) -> None:
+        self._edited, self._arguments, self._used, self._read, self._options = edited, arguments, used, read, options
+        self._paths = [os.curdir] if arguments.changed else arguments.paths
+        self._workspace = options.workspace()._replace(folders=tuple(self._paths))
+
+    @cached_property
+    def replacements(self) -> list[Replacement]:
+        """Return the replaced mentions in the edited and moved files."""
+        edited, old_files = self._edited, self._edited.old_files
+        differing, added = edited.modified | edited.unhashed, edited.present - old_files.keys()
+        if self._arguments.changed:
+            differing, added = files_at(self._arguments.paths, differing), files_at(self._arguments.paths, added)
+        origins = moved_files(self._scanned(added), old_files.keys() - edited.present, self._read)
+        for file in self._scanned(differing):
+            if not has_content(file, old_files[file], self._options.max_bytes):
+                origins[file] = file
+        replacements: list[Replacement] = []
+        for file, origin in sorted(origins.items()):
+            replacements += replacements_in(file, self._lines(old_name(origin)), self._lines(file))
+        return replacements
+
+    def check(self, units: Sequence[Unit], results: Sequence[FileResult]) -> FileResult:
+        """Report the replacements that only one service makes. `results` have the requirements of the `units`."""
+        return self._workspace.in_time(partial(self._check, units, results), len(self._edited.present))
+
+    def _check(self, units: Sequence[Unit], results: Sequence[FileResult]) -> FileResult:
+        if not (replacements := self.replacements):
+            return FileResult()
+        from momlint.renames.deployed import DeployedNames  # These load the readers, which the hook seldom needs.
+        from momlint.renames.rule import may_mention, one_sided_renames
+
+        names = {name for old, mention in replacements for name in (old, mention.name)}
+        mentions = []
+        for file in self._scanned(self._edited.present):
+            if (text := self._read(file)) and may_mention(file, text.text, names):
+                mentions += mentions_in(file, text.lines)
+        deployed = DeployedNames(units, self._options.workspace(), self._edited.present)
+        own = FileResult()
+        for rename in one_sided_renames(replacements, mentions, deployed):
+            required = (result.proof.requirements for result in results if result.name in rename.deployments)
+            broken = [entry for entries in required for entry in entries if rename.breaks(entry)]
+            add_problem(own, rename.problem(broken), rename.edited.file, self._options)
+            own.findings[-1] = replace(own.findings[-1], concerns=frozenset(entry.id for entry in broken))
+        places = [(finding.file, finding.span) for finding in own.findings]
+        places += ((finding.related[0].file, finding.related[0].span) for finding in own.findings)
+        for file in {file for file, _ in places}:
+            own.sources[file] = showing_only([span for name, span in places if name == file], file, self._lines(file))
+        return own
+
+    def _scanned(self, files: Collection[str]) -> Iterator[str]:
+        for file in sorted(files):
+            names = [name for path in self._paths if (name := path_below(file, path))]
+            is_wanted = (
+                any(map(is_scanned, names)) if names else file in self._used and is_scanned(os.path.basename(file))
+            )
+            if is_wanted and not (self._workspace.excludes(file) or self._workspace.is_test_data(file)):
+                yield file
+
+    def _lines(self, file: str) -> Sequence[str]:
+        text = self._read(file)
+        return text.lines if text else ()
