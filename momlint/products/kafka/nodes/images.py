@@ -101,6 +101,8 @@ class KafkaImage(NamedTuple):
     other_server: str = ""
     #: As in `KafkaServer`.
     extends_kafka: bool = False
+    #: The packages that only a commercial edition has, by the name of the image that lacks them.
+    lacked_packages: Mapping[str, tuple[str, ...]] = {}
     oldest_version: Version = CURRENT
 
 
@@ -195,6 +197,7 @@ CONFLUENT: Final = KafkaImage(
     needs_static_voters=True,
     rules=_CONFLUENT_RULES,
     extends_kafka=True,
+    lacked_packages={"cp-kafka": ("io.confluent.metrics.reporter.", "io.confluent.kafka.security.authorizer.")},
 )
 CONFLUENT_LOCAL: Final = KafkaImage(
     r"confluentinc/confluent-local",

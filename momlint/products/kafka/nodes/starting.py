@@ -48,7 +48,7 @@ _PLUGIN: Final = lazy_pattern(
     r"|(?:principal\.builder|client\.quota\.callback|replica\.selector|sasl\.login|sasl\.\w+\.callback\.handler)\.class"
 )
 _SHIPPED: Final = ("org.apache.", "kafka.")
-_ADDS_CLASSES: Final = re.compile(r"CLASSPATH|\.jar|/libs|initdb|^/opt(?:/bitnami)?(?:/kafka)?/?$")
+_ADDS_CLASSES: Final = re.compile(r"CLASSPATH|\.jar|/libs|/share/java|initdb|^/opt(?:/bitnami)?(?:/kafka)?/?$")
 
 
 def check_start(
@@ -86,8 +86,8 @@ def _start_faults(
     faults = [*_image_faults(broker, server, container, image)] if container and image else []
     faults += _mode_faults(server, image)
     faults += listener_faults(plan)
-    if container is not None and not server.extends_kafka:
-        faults += _class_faults(server, container)
+    if container is not None:
+        faults += _class_faults(server, container, image)
     if any(plan.protocol(name) not in ("", "PLAINTEXT") for name in (*plan.bound.names, *plan.controller_names)):
         from momlint.products.kafka.nodes.security import security_faults
 
@@ -182,14 +182,20 @@ def _variable_faults(
     yield StartFault(variable, why, rule.advice or advice, tuple(conditions), "" if is_certain else _OLDER_IMAGE)
 
 
-def _class_faults(server: KafkaServer, container: Container) -> Iterator[StartFault]:
+def _class_faults(server: KafkaServer, container: Container, image: KafkaImage | None) -> Iterator[StartFault]:
     """Yield the plugins that a stock image lacks, unless a mount or a variable may extend its class path."""
     sources = [*container.environment, *(mount.target for mount in container.mounts or ())]
     sources += (value.value for name, value in container.environment.items() if name.endswith("_OPTS"))
     if container.mounts is None or doubt_about_container(container) or any(map(_ADDS_CLASSES.search, sources)):
         return
+    lacked = image.lacked_packages.get(container.image_name, ()) if image else ()
     for key, setting in server.values.items():
-        if _PLUGIN.fullmatch(key) and not all(name.startswith(_SHIPPED) for name in setting.items):
+        if not _PLUGIN.fullmatch(key):
+            continue
+        if any(name.startswith(lacked) for name in setting.items):
+            advice = "use a class of Apache Kafka, or the commercial image that has this one"
+            yield StartFault(setting, phrase("class-not-in-image", name=setting.name), advice)
+        elif not server.extends_kafka and not all(name.startswith(_SHIPPED) for name in setting.items):
             advice = "correct the name, or mount the plugin's jar in Kafka's folder `libs`"
             yield StartFault(setting, phrase("class-not-in-image", name=setting.name), advice)
 
