@@ -30,13 +30,14 @@ from momlint.products.rabbitmq.packaging.cluster_references import (
     setup_elsewhere,
     setup_of,
 )
+from momlint.products.rabbitmq.packaging.idle_users import idle_user_problems
 from momlint.products.rabbitmq.packaging.misspelt_vhosts import misspelt_vhosts
 from momlint.products.rabbitmq.packaging.operator_placement import pod_sets
 from momlint.products.rabbitmq.packaging.operator_validation import operator_problems
 from momlint.products.rabbitmq.packaging.topology_operator import KINDS, requests_of
 from momlint.source.gaps import Gap
 from momlint.source.generated import TextBuilder
-from momlint.source.values import Invalid, Scalar, Table
+from momlint.source.values import Invalid, Scalar, Table, text_at
 
 #: The brokers of a project, by the host and port of their API.
 _Brokers: TypeAlias = dict[tuple[str, int | None], Pod | Setup]
@@ -124,13 +125,18 @@ def _apply(resource: KubernetesObject, broker: Pod | Setup, cluster: KubernetesC
 
 def _check_users(brokers: _Brokers, cluster: KubernetesCluster) -> None:
     """Add the faults of each ``User`` to its broker. A user alone implies no broker, and can hide no link."""
+    by_address: dict[tuple[str, int | None], list[KubernetesObject]] = defaultdict(list)
     for user in _objects(cluster, "User"):
-        faults = [problem for problem in operator_problems(user, cluster) if not isinstance(problem, Gap)]
-        if faults and not lacks_reference(user):
+        reference = ("spec", "rabbitmqClusterReference")
+        if text_at(user.body, *reference, "name") or text_at(user.body, *reference, "connectionSecret", "name"):
             with cluster.reading(user):
                 setup = setup_of(user, cluster)
-                if broker := brokers.get((setup.host, setup.port)):
-                    broker.problems += faults
+                by_address[setup.host, setup.port].append(user)
+    for address, users in by_address.items():
+        if broker := brokers.get(address):
+            problems = (problem for user in users for problem in operator_problems(user, cluster))
+            broker.problems += (problem for problem in problems if not isinstance(problem, Gap))
+            broker.problems += idle_user_problems(users, cluster)
 
 
 def _report_stray(resource: KubernetesObject, brokers: _Brokers, cluster: KubernetesCluster) -> None:
