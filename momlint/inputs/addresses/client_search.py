@@ -142,6 +142,7 @@ class ClientSearch(Search[ClientEnd, BrokerEndpoint]):
             return [broker for broker in brokers if not self._is_alternative(dial, broker)]
         if "." not in host and client.namespace == DEFAULT_NAMESPACE:
             brokers = [broker for broker in brokers if not self._is_self_contained(broker, client)]
+        brokers = [broker for broker in brokers if not self._has_own_copy(client, broker)]
         return [broker for broker in brokers if not self._has_nearer_service(dial, broker, host)]
 
     def _beyond_networks(self, dial: Dial[ClientEnd], host: str) -> Match[BrokerEndpoint]:
@@ -190,6 +191,13 @@ class ClientSearch(Search[ClientEnd, BrokerEndpoint]):
         at_fork = (os.path.basename(folder).lower() for folder in broker.folders[len(own) - 1 : len(own) + 1])
         return len(self._with_pods) == 1 and not _INFRASTRUCTURE.isdisjoint(at_fork)
 
+    def _has_own_copy(self, client: ClientEnd, broker: BrokerEndpoint) -> bool:
+        """Return whether the client's folder deploys the same workload, so that `broker` is only an alternative."""
+        if client.is_with(broker) or self._places[broker].is_nested_with(client.place):
+            return False
+        neighbours = (other for name in broker.namespaces for other in self._by_key.get(("namespace", name), ()))
+        return any(other.name == broker.name and other.folders[0] == client.folders[0] for other in neighbours)
+
     def _has_nearer_service(self, dial: Dial[ClientEnd], broker: BrokerEndpoint, host: str) -> bool:
         """Return whether a Service beside the client has the name, and leads to a broker that was not read."""
         client = dial.source
@@ -213,6 +221,8 @@ class ClientSearch(Search[ClientEnd, BrokerEndpoint]):
             return own
         brokers = [broker for broker in brokers if client.is_with(broker)] or brokers
         chosen = set(fitting(client.place, [*dict.fromkeys(self._places[broker] for broker in brokers)]))
+        if not chosen and not client.variant and _differ_only_in_declarations(brokers):
+            return brokers
         return [broker for broker in brokers if self._places[broker] in chosen]
 
     def _may_serve(self, dial: Dial[ClientEnd], broker: BrokerEndpoint) -> bool:
@@ -222,6 +232,17 @@ class ClientSearch(Search[ClientEnd, BrokerEndpoint]):
         if not client.is_in_kubernetes and broker.slot == client.slot:
             return client.shares_project(broker)
         return not are_apart(client.place.environments, self._places[broker].environments)
+
+
+def _differ_only_in_declarations(brokers: Sequence[BrokerEndpoint]) -> bool:
+    """Return whether the brokers are one Kubernetes object, which alternative files of one folder configure."""
+    definitions = set()
+    for broker in brokers:
+        if broker.service is None or not broker.namespaces:
+            return False
+        at = broker.service.container.service
+        definitions.add((at.file, at.span, broker.folders[0], *broker.namespaces))
+    return len(definitions) == 1
 
 
 def _keys_of(endpoint: BrokerEndpoint) -> Iterator[Hashable]:

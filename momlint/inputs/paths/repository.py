@@ -48,13 +48,20 @@ class Repository:
         if not source.namespaces or is_loopback(host) or not (is_internal(host) or host.count(".") == 1):
             return ""
         label = f"-{host.partition('.')[0]}-"
-        for workload in self.unread:
+        for workload in self.unread_beside(source.home.project if source.home else None):
             distribution = workload.distribution
             if distribution and dial.protocol in distribution.protocols:
                 names = (workload.name, *distribution.charts)
                 if any(f"-{name}-" in label for name in names):
                     return workload.name
         return ""
+
+    def unread_beside(self, project: Project | None) -> list[UnreadWorkload]:
+        """Return the unread workloads, except for the copies that other overlays make of a project's own."""
+        services = (*project.services, *project.stopped) if project else ()
+        own = {(service.container.service.file, service.replica_of or service.name) for service in services}
+        unread_here = project.unread if project else ()
+        return [entry for entry in self.unread if entry in unread_here or (entry.file, entry.name) not in own]
 
     @cached_property
     def unread(self) -> list[UnreadWorkload]:

@@ -50,6 +50,9 @@ def _leads_only_to(broker: Service, file: str, source: Packaged[ClientEnd], host
     if broker.container.replicas != 0 or broker.pod.namespace.name != namespace:
         return False
     selectors = [*repository.around(source).selectors_of(name)]
+    if file == source.project.file and source.endpoint.sees_other_service(host):
+        # The Service of this project has a selector, so a document without one is a patch or belongs elsewhere.
+        selectors = [*filter(None, selectors)]
     # A project further away, such as a chart beside these manifests, is another way to deploy the broker.
     depth_of = source.endpoint.place.shared_depth
     near = (project for project in repository.projects if depth_of(project.file) >= depth_of(file))

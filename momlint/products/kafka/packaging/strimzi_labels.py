@@ -18,7 +18,7 @@ from momlint.products.kafka.model.declared import STRAYS, TOPICS, USERS
 from momlint.products.kafka.nodes.entity_operators import nearness
 from momlint.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, GROUP, cluster_name, stated, table_at
 from momlint.products.refused_resources import is_test_data
-from momlint.source.values import Table, text_at
+from momlint.source.values import Scalar, Table, folder_of, text_at
 
 _KINDS: Final = {"KafkaTopic": TOPICS, "KafkaUser": USERS}
 _MIRRORS: Final = ("KafkaMirrorMaker2", "KafkaMirrorMaker")
@@ -30,13 +30,13 @@ _OTHER_SELECTION: Final = (
 
 
 def stray_requests(cluster: KubernetesCluster, label: str, resources: Sequence[KubernetesObject]) -> list[ApiRequest]:
-    """Return a request for each resource that no cluster picks up, because its `label` is empty or misspelt."""
+    """Return a request for each resource that no cluster picks up, because its `label` is empty or wrong."""
     certain = [resource for resource in resources if resource.kind in _KINDS and _has_known_labels(resource)]
     if not certain or cluster.project.problems:
         return []
     if is_test_data(certain[0], cluster):
         return []
-    meant = meant_cluster(cluster, "Kafka", GROUP, label)
+    meant = meant_cluster(cluster, "Kafka", GROUP, label) or _renamed_cluster(cluster, label, certain)
     if (label and meant is None) or inventory_of(cluster).mentions(_OTHER_SELECTION):
         return []
     requests = []
@@ -47,6 +47,19 @@ def stray_requests(cluster: KubernetesCluster, label: str, resources: Sequence[K
         body = build(name, kind=resource.kind, label=written if meant else None, cluster=meant)
         requests.append(ApiRequest("PUT", (name.with_value(STRAYS), name), body, name))
     return requests
+
+
+def _renamed_cluster(cluster: KubernetesCluster, label: str, resources: Sequence[KubernetesObject]) -> Scalar | None:
+    """Return the name of the repository's only cluster, if it lies beside the resources and has none of its own."""
+    clusters = cluster.of_kind("Kafka", group=GROUP)
+    if not label or len(clusters) != 1 or any(listed_elsewhere(cluster, "Kafka", GROUP)):
+        return None
+    (kafka,) = clusters
+    labels = {cluster_name(resource) for resource in cluster.of_kind(*_KINDS, group=GROUP)}
+    if kafka.name.value in labels or not kafka.is_exact or any(map(is_unknown, (kafka.name.value, *labels))):
+        return None
+    places = {(folder_of(resource.file), resource.namespace) for resource in (kafka, *resources)}
+    return kafka.name if len(places) == 1 else None
 
 
 def _has_known_labels(resource: KubernetesObject) -> bool:
