@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem, Related
 from momlint.network.network import Network
-from momlint.source.stores import Cluster, ClusterMember
+from momlint.source.stores import Cluster, ClusterMember, Coordinator
 
 
 def find(network: Network) -> Iterator[Problem]:
@@ -18,6 +18,16 @@ def find(network: Network) -> Iterator[Problem]:
             if problem := _problem(cluster, member):
                 problems.setdefault((problem.file, problem.span), problem)
         yield from problems.values()
+        keeps_data = any(member.data and member.data.is_lasting for member in cluster.members)
+        if cluster.volatile_coordinator and keeps_data:
+            yield _coordinator_problem(cluster, cluster.volatile_coordinator)
+
+
+def _coordinator_problem(cluster: Cluster, coordinator: Coordinator) -> Problem:
+    file, span = coordinator.setting.location
+    why = phrase("coordinator-not-lasting", product=coordinator.product, folders=listed(coordinator.lost_folders))
+    message = phrase("data-needs-coordinator", broker=cluster.name, product=coordinator.product, why=why)
+    return Problem("MOM837", span, message, coordinator.setting.help(), file=file, data={"broker": cluster.name})
 
 
 def _problem(cluster: Cluster, member: ClusterMember) -> Problem | None:

@@ -354,6 +354,8 @@ class Stores(NamedTuple):
     script_keywords: tuple[tuple[bytes, bytes], ...] = ()
     #: As `Kubernetes.settings`. It may also match the line that names an image.
     settings: str = ""
+    #: Matches the image of a service that keeps the metadata of stores, such as ZooKeeper.
+    coordinators: str = ""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

@@ -18,7 +18,7 @@ from momlint.network.queues import QueueNetwork
 from momlint.source.choices import Choice
 from momlint.source.durability import UNSTATED, Durability
 from momlint.source.gaps import Gap
-from momlint.source.stores import Location
+from momlint.source.stores import Coordinator, Location
 
 
 class Resolution(NamedTuple):
@@ -61,6 +61,8 @@ class Resolution(NamedTuple):
     replicas: tuple[str, ...] = ()
     #: Why the two ends may never run together, as a clause that follows "unless".
     doubt: str = ""
+    #: Set if the address leads to a coordinator that does not keep its data.
+    volatile_coordinator: Coordinator | None = None
 
 
 EXTERNAL = Resolution("external")

@@ -53,6 +53,8 @@ class MemberHooks(NamedTuple):
     addresses: str
     #: ``(container) -> frozenset[int] | None`` returns the known ports of a coordinator, or None for another container.
     coordinator_ports: str
+    #: ``(container) -> Coordinator | None`` describes a coordinator that certainly does not keep its data.
+    volatile_coordinator: str
 
 
 class Family(NamedTuple):

@@ -91,7 +91,7 @@ _OTHER_CONDITIONS: Final = {
     "external-brokers-stay-up": "external brokers do not fail with these machines or zones",
     "stated-images": "private images are what `images` says",
     "started-together": "Compose files in one folder run together",
-    "zookeeper": "ZooKeeper keeps its quorum",
+    "zookeeper": "ZooKeeper keeps its quorum and its data",
     "external-addresses": "no external IP address belongs to a checked broker (see `hosts` in a topology file)",
     "learnt-addresses": "each NATS leaf node connected before a failure, and reaches the addresses that it then learnt",
     _OUTSIDE_SETTINGS: "function code, organisation policies and role boundaries that were not read block nothing",

@@ -58,6 +58,17 @@ class DataFolder(NamedTuple):
         return self.mount_advice or f"mount a lasting volume at `{self.path}` in the broker's container"
 
 
+class Coordinator(NamedTuple):
+    """A service that keeps the metadata of a cluster, such as ZooKeeper. The members need it to use their data."""
+
+    product: str
+    #: Its folders that a new container does not keep. There is at least one.
+    lost_folders: tuple[str, ...]
+    setting: StoreSetting
+    #: Whether it may have several servers, so that one of them can restart empty.
+    may_be_replicated: bool
+
+
 class ClusterMember(NamedTuple):
     """One process of a cluster. `name` is unique in the deployment, and is the name of its pod if it has one."""
 
@@ -268,6 +279,10 @@ class Cluster(NamedTuple):
     #: The store that a client needs to join a group, and the one that it needs for transactions.
     group_store: Store | None = None
     transaction_store: Store | None = None
+    #: Describes a queue or stream that only an application declares, if its place is known.
+    undeclared_store: Store | None = None
+    #: Set if no server of its coordinator keeps its data.
+    volatile_coordinator: Coordinator | None = None
     #: None unless Kubernetes runs its members.
     placement: Placement | None = None
 

@@ -216,6 +216,8 @@ class Topic:
     message: RequiredMessage | None = None
     #: The topic or filter, if `name` is only a label.
     stated_filter: str | None = None
+    #: The required queues that `queues` omits, because their inlets are unknown.
+    undeclared_queues: tuple[QueueSubscriber, ...] = ()
 
     @property
     def filter(self) -> str:

@@ -11,7 +11,8 @@ why: >-
   The files declare a lasting volume for the broker's data, but a new container still starts empty. Either the data
   folder is not on that volume, or the node gets another name and ignores the old data. A RabbitMQ node takes its name
   from the host name, which changes with each container unless the configuration fixes it. The broker works until its
-  first upgrade or move, and then loses its queues and messages.
+  first upgrade or move, and then loses its queues and messages. Kafka also refuses its own data once its ZooKeeper has
+  started empty.
 remedy: >-
   Mount the volume at the data folder of the broker's own container, and give the node a fixed name. Both changes
   recreate the container, so drain its queues or copy its data first.

@@ -4,13 +4,22 @@ from __future__ import annotations
 
 from typing import Final
 
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import listed, phrase
 from momlint.source.durability import KEPT, Durability, worst
 from momlint.source.stores import Cluster, ClusterMember, DataFolder, Store, StoreSetting
 
 
 def after_restart(cluster: Cluster, store: Store) -> Durability:
-    """Return whether a store survives an orderly restart. Another copy or a lasting disk is enough."""
+    """Return whether a store survives an orderly restart of a member, or of a server of its coordinator."""
+    own, coordinator = _after_member_restart(cluster, store), cluster.volatile_coordinator
+    if own.state == "lost" or store.holds_nothing or coordinator is None or coordinator.may_be_replicated:
+        return own
+    why = phrase("coordinator-not-lasting", product=coordinator.product, folders=listed(coordinator.lost_folders))
+    return Durability("lost", why, coordinator.setting.help(), coordinator.setting.location)
+
+
+def _after_member_restart(cluster: Cluster, store: Store) -> Durability:
+    """Return whether a store survives the restart of a member. Another copy or a lasting disk is enough."""
     if store.holds_nothing or _has_other_copy(cluster, store):
         return KEPT
     alone = _alone(cluster, store)

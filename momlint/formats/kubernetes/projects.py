@@ -23,7 +23,12 @@ from momlint.formats.kubernetes.kustomize.plain import is_omitted, is_unlisted_p
 from momlint.formats.kubernetes.kustomize.syncs import Syncs
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree
 from momlint.formats.kubernetes.parsing.manifests import Manifest, is_template
-from momlint.formats.kubernetes.parsing.screening import files_naming, may_describe_workload, read_candidates
+from momlint.formats.kubernetes.parsing.screening import (
+    coordinator_files,
+    files_naming,
+    may_describe_workload,
+    read_candidates,
+)
 from momlint.formats.kubernetes.policies.neighbours import PolicyFiles
 from momlint.formats.model import Project, UnreadWorkload
 from momlint.source.decoding import Text
@@ -102,6 +107,7 @@ def _plain_projects(
         variants[project.file].append(project)
     started = {definition for _, definitions in grouped for definition in definitions}
     if hosts := _hosts_of(projects):
+        hinted += coordinator_files(contents, products)
         modules = module_files(root_of(projects[0].file, access))
         hinted += files_naming(
             contents, hosts, {os.path.basename(os.path.abspath(folder_of(file))) for file in modules}

@@ -9,9 +9,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 
+from momlint.base.environments import are_apart
+from momlint.base.hosts import service_of
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.formats.containers import Container
+from momlint.formats.model import Service
 from momlint.inputs.addresses.dials import Answer, Dial, Purpose
 from momlint.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd
 from momlint.inputs.addresses.places import place_of
@@ -23,6 +26,7 @@ from momlint.network.applications import Application
 from momlint.network.hop_facts import MemberAddresses, NetworkPath
 from momlint.network.locations import TOP
 from momlint.network.peers import EXTERNAL, PeerKey, Resolution
+from momlint.source.stores import Coordinator
 
 _Peers = Mapping[BrokerEndpoint, Mapping[PeerKey, Resolution]]
 
@@ -61,7 +65,47 @@ def _resolved(
         if address in addresses.coordinators:
             ports_of = load(family.members.coordinator_ports)
             resolution = _at_coordinator(client, answer, address.port, ports_of=ports_of, repository=repository)
+            volatile = _volatile_at(client, answer.host, load(family.members.volatile_coordinator), repository)
+            resolution = resolution._replace(volatile_coordinator=volatile)
         yield (server.broker.id, address.host, address.port), resolution
+
+
+def _volatile_at(
+    client: ClientEnd, host: str, describe: Callable[[Container], Coordinator | None], repository: Repository
+) -> Coordinator | None:
+    """Return the coordinator at a host, if none of the containers with that name keeps its data."""
+    named = (service for network in client.networks for service in client.home.named.get((network, host), ()))
+    # A Service whose pods are not known yet has a stand-in without an image.
+    services = [service for service in named if service.container.image] or _pods_nearby(client, host, repository)
+    described = [describe(service.container) if service.environment_known else None for service in services]
+    return described[0] if described and all(described) else None
+
+
+def _pods_nearby(client: ClientEnd, host: str, repository: Repository) -> list[Service]:
+    """Return the pods that a Service selects in the projects in and beside a server's folder."""
+    if not client.is_in_kubernetes or client.placement is None:
+        return []
+    name, namespace = service_of(host, client.namespace)
+    selectors = [*repository.around(Packaged(client, client.home.project, client.placement)).selectors_of(name)]
+    if not selectors or not all(selectors):
+        return []
+    pods = []
+    for project in repository.projects:
+        place = place_of(project.file, project.variant, repository.claims.workspace.root_of(project.file))
+        is_near = not {*place.folders[:2]}.isdisjoint(client.folders[:2])
+        if is_near and not are_apart(place.environments, client.place.environments):
+            selected = [service for service in project.services if _is_selected(service, namespace, selectors)]
+            if any(service.container.service.file in project.origins for service in selected):
+                return []  # Only a rendered project's own deployment can locate its lines.
+            pods += selected
+    return pods
+
+
+def _is_selected(service: Service, namespace: str, selectors: Sequence[Mapping[str, str]]) -> bool:
+    pod = service.pod
+    if pod is None or pod.namespace.name != namespace:
+        return False
+    return any(selector.items() <= pod.labels.items() for selector in selectors)
 
 
 def _as_client(server: BrokerEndpoint, repository: Repository) -> ClientEnd:

@@ -60,7 +60,9 @@ _FAMILY = Family(
     facts=f"{__name__}.facts:facts",
     client_protocols=("kafka",),
     members=MemberHooks(
-        f"{__name__}.clustering.forming:member_addresses", f"{__name__}.clustering.forming:zookeeper_ports"
+        f"{__name__}.clustering.forming:member_addresses",
+        f"{__name__}.clustering.zookeeper:client_ports",
+        f"{__name__}.clustering.zookeeper:volatile_server",
     ),
 )
 KAFKA = Product(

@@ -124,10 +124,11 @@ class TopicResolver:
             never_index=tuple(forbidden.values()),
             never_hosted=tuple(hosted.items()),
             durable=bool(entry.durable),
-            queues=queues,
+            queues=tuple(queue for queue in queues if not queue.inlet.unknown),
             clients=clients,
             message=self._context.documents[place.document].messages.get(name),
             stated_filter=entry.topic,
+            undeclared_queues=tuple(queue for queue in queues if queue.inlet.unknown),
         )
 
     def _list(self, items: Sequence[object] | None, place: Place, key: str) -> _Listed:
@@ -164,8 +165,8 @@ class TopicResolver:
     def _queues(
         self, entry: TopicEntry, topic: Place, clients: Sequence[ClientEnd]
     ) -> tuple[tuple[QueueSubscriber, ...], bool]:
-        """Return the queues among the subscribers whose inlets are known, and whether those are all of them."""
-        queues: dict[tuple[int, str], QueueSubscriber | None] = {}
+        """Return the queues among the subscribers, and whether all of them were found and have known inlets."""
+        queues: dict[tuple[int, str], QueueSubscriber] = {}
         is_whole = True
         for position, item in enumerate(entry.subscribers or ()):
             if not is_queue(item):
@@ -180,16 +181,14 @@ class TopicResolver:
         for end in clients:
             if end.queue and (end.broker, end.queue) not in queues:
                 queues[end.broker, end.queue] = self._queue(end.place, end.broker, end.queue)
-        return tuple(filter(None, queues.values())), is_whole and all(queues.values())
+        return tuple(queues.values()), is_whole and not any(queue.inlet.unknown for queue in queues.values())
 
-    def _queue(self, place: Place, broker: int, queue: str) -> QueueSubscriber | None:
+    def _queue(self, place: Place, broker: int, queue: str) -> QueueSubscriber:
         name = self._brokers.declared[broker].id
         inlet = self._inlets.get((name, queue)) or Inlet(unknown=phrase("broker-without-config", name=name))
         reasons = (inlet.unknown,) if inlet.unknown else inlet.caveats
         for why in reasons:
             self._doubts.setdefault(place, phrase("required-queue-not-checked", queue=queue, why=why))
-        if inlet.unknown:
-            return None
         node = self._brokers.index.get(inlet.broker, broker)
         return QueueSubscriber(place, broker, queue, node, inlet, is_floating=node in self._membership.floating)
 
@@ -220,7 +219,8 @@ class TopicResolver:
                 self._queue(queue.place, broker, queue.name)
                 for broker in targets_of(topology.takeover, queue.broker, "subscribers")
             )
-            queues.append(replace(queue, standbys=tuple(filter(None, standbys))))
+            known = tuple(standby for standby in standbys if not standby.inlet.unknown)
+            queues.append(replace(queue, standbys=known))
         return replace(topic, is_filter=is_filter, queues=tuple(queues))
 
     def _is_valid(self, topic: Topic, topology: Topology) -> bool:

@@ -70,7 +70,11 @@ def check_restarts(
     # The backlog of a link that keeps nothing in an outage needs no second finding.
     keeping = [requirement for requirement in durable if not ledger.violates(requirement.topic.name, "MOM820")]
     search = _Search(relay, configured, cross_check, ledger)
-    exposures = [*search.at_subscribers(durable, after_restart), *search.on_links(keeping)]
+    exposures = [
+        *search.at_subscribers(durable, after_restart),
+        *search.at_undeclared_queues(),
+        *search.on_links(keeping),
+    ]
     for exposure in exposures:
         search.record(exposure.requirement.topic.name, exposure.weakness.durability.state)
     drafts = [*map(_draft, _first_of_each_setting(exposures))]
@@ -123,6 +127,18 @@ class _Search:
                     self._assumed.update(cluster.assumes)
                     if (durability := judge(cluster, store)).state != "kept":
                         yield RestartExposure(requirement, Weakness(cluster.name, store, durability), subscriber.place)
+
+    def at_undeclared_queues(self) -> Iterator[RestartExposure]:
+        """Yield the required queues that a restart loses, however an application declares them."""
+        for topic in self._relay.topology.topics:
+            for queue in topic.undeclared_queues:
+                cluster = self._cluster_of.get(self._relay.names[queue.broker])
+                if not topic.durable or cluster is None or cluster.undeclared_store is None:
+                    continue
+                store = cluster.undeclared_store._replace(name=queue.name)
+                if (durability := after_restart(cluster, store)).state == "lost":
+                    requirement = Requirement(topic, topic.publishers, subscribers=(), never=())
+                    yield RestartExposure(requirement, Weakness(cluster.name, store, durability), queue.place)
 
     def _stores_of(self, requirement: Requirement, subscriber: Subscriber) -> list[tuple[Cluster, Store]]:
         """Return the queue or the topics that a subscriber reads, or else its broker's store for subscribers."""

@@ -63,6 +63,12 @@ def files_naming(contents: Mapping[str, bytes], hosts: Collection[str], modules:
             yield file
 
 
+def coordinator_files(contents: Mapping[str, bytes], products: Products) -> Iterator[str]:
+    """Yield the manifests that have the image of a coordinator."""
+    pattern = re.compile(rf"""image["']? *:.*(?:{products.stores.coordinators})""".encode())
+    return (file for file, data in contents.items() if pattern.search(data))
+
+
 def may_hold_value(data: bytes, hosts: Collection[str], products: Products) -> bool:
     """Return whether a ConfigMap or a Secret may hold an address, by its key, its port or a broker's host."""
     if products.may_hold_address(data) or _has_client_port(data, products):

@@ -1,6 +1,6 @@
 """Decides whether the servers of a Kafka cluster find and accept each other.
 
-`member_addresses` and `zookeeper_ports` tell the resolver what the servers dial. `check_cluster` then checks their ids,
+`member_addresses` tells the resolver what the servers dial. `check_cluster` then checks their ids,
 their connections to the controllers or to ZooKeeper, and those between the brokers. It reports only the first kind of
 fault, and nothing if a server already refuses its own settings.
 """
@@ -9,19 +9,18 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase, reason_of
 from momlint.checks.hops.advertising import default_doubt, for_any_caller, listener_named, on_machine, path_to
 from momlint.formats.containers import Container
-from momlint.network.addresses import Address, read_port
+from momlint.network.addresses import Address
 from momlint.network.broker import Broker
 from momlint.network.hop_facts import MemberAddresses, NetworkPath, Prerequisite
 from momlint.network.peers import Peers
 from momlint.products.builder import BrokerBuilder
-from momlint.products.container_files import may_change_files
 from momlint.products.kafka.model.servers import (
     CONTROLLER_MECHANISM,
     CONTROLLERS,
@@ -40,14 +39,6 @@ from momlint.source.stores import majority
 
 #: Each fault comes with the server that has the wrong setting.
 _Faults: TypeAlias = Iterator[tuple[Broker, StartFault]]
-#: The variable that sets the client port in each ZooKeeper image.
-_ZOOKEEPER_PORTS: Final = {
-    "zookeeper": "",
-    "wurstmeister/zookeeper": "",
-    "bitnami/zookeeper": "ZOO_PORT_NUMBER",
-    "bitnamilegacy/zookeeper": "ZOO_PORT_NUMBER",
-    "confluentinc/cp-zookeeper": "ZOOKEEPER_CLIENT_PORT",
-}
 
 
 def member_addresses(broker: Broker) -> MemberAddresses:
@@ -64,22 +55,6 @@ def member_addresses(broker: Broker) -> MemberAddresses:
     if server.uses_zookeeper:
         return MemberAddresses(own, advertised, coordinators)
     return MemberAddresses((*own, *coordinators), advertised)
-
-
-def zookeeper_ports(container: Container) -> frozenset[int] | None:
-    """Return the client ports of a ZooKeeper container, or none if they are unknown. Other containers give None."""
-    if "zookeeper" not in container.image_name:
-        return None
-    variable = _ZOOKEEPER_PORTS.get(container.repository.removeprefix("docker.io/").removeprefix("library/"))
-    others = (name for name in container.environment if name != variable and name.startswith("ZOO"))
-    has_other_ports = any(
-        word in name for name in others for word in ("ZOO_SERVERS", "ZOO_PORT", "CFG", "TLS", "SECURE")
-    )
-    has_file = any("conf" in path for path in (*container.paths, *(mount.value for mount in container.opaque)))
-    if variable is None or has_other_ports or has_file or container.command or may_change_files(container):
-        return frozenset()
-    port = read_port(container.environment[variable].value) if variable in container.environment else 2181
-    return frozenset([port] if port else [])
 
 
 def isolation(broker: BrokerBuilder, _container: Container) -> Isolation | None:

@@ -14,7 +14,7 @@ from momlint.network.network import Network
 from momlint.products.kafka.clustering.topics import ClusterReplication
 from momlint.products.kafka.membership import is_server, is_whole
 from momlint.products.kafka.model.servers import VOTERS, KafkaServer
-from momlint.source.stores import Cluster, ClusterMember, Store, StoreSetting, majority
+from momlint.source.stores import Cluster, ClusterMember, Coordinator, Store, StoreSetting, majority
 
 
 def clusters(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:
@@ -32,6 +32,7 @@ def clusters(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:
             [broker.settings_as(KafkaServer) for broker in group], members, is_whole(group, network.peers)
         )
         cluster = _cluster(name, group[0], replication)
+        cluster = cluster._replace(volatile_coordinator=_volatile_zookeeper(group[0], network))
         # If a mirror's cluster has unknown members, it fails as a whole, like one that has no server.
         is_undivided = network.peers.manifest.declares_failures and not cluster.is_size_known
         if name not in mirrored:
@@ -40,6 +41,15 @@ def clusters(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:
             from momlint.products.kafka.clustering.mirror_stores import with_mirrors
 
             yield with_mirrors(cluster, replication, network)
+
+
+def _volatile_zookeeper(broker: Broker, network: Network) -> Coordinator | None:
+    """Return the ZooKeeper of a server, if none of its addresses leads to a container that keeps its data."""
+    server = broker.settings_as(KafkaServer)
+    if server.is_declared:
+        return server.volatile_zookeeper
+    described = [network.peers.resolution(broker, address).volatile_coordinator for address in server.coordinators()]
+    return described[0] if described and all(described) else None
 
 
 def _members(cluster: str, brokers: Sequence[Broker], uses: Counter[str], network: Network) -> list[ClusterMember]:

@@ -14,7 +14,7 @@ from momlint.base.records import NamedTuple
 from momlint.base.versions import CURRENT, Version
 from momlint.formats.containers import ApiRequest
 from momlint.products.kafka.model.acls import Authoriser
-from momlint.source.stores import DataFolder, Racks
+from momlint.source.stores import Coordinator, DataFolder, Racks
 from momlint.source.values import Scalar, Table, table_of
 
 #: The first segment of the path of a request for a topic. The second is the topic's name.
@@ -86,6 +86,8 @@ class DeclaredCluster(NamedTuple):
     #: The host names that clients use, besides those of the Services that lead to the container.
     hosts: frozenset[str] = frozenset()
     uses_zookeeper: bool = False
+    #: Set if its operator runs a ZooKeeper that does not keep its data.
+    volatile_zookeeper: Coordinator | None = None
     #: Whether clients can use no port besides those of `listeners`.
     has_all_listeners: bool = False
     authoriser: Authoriser = Authoriser()

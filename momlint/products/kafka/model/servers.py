@@ -16,7 +16,7 @@ from momlint.network.broker import BrokerView, Settings
 from momlint.network.locations import TOP, At
 from momlint.products.kafka.model.acls import Authoriser
 from momlint.source.origin import Sourced
-from momlint.source.stores import DataFolder, Location, Racks, StoreSetting
+from momlint.source.stores import Coordinator, DataFolder, Location, Racks, StoreSetting
 from momlint.source.template_variables import unknown_names
 
 DEFAULT_FACTOR: Final = "default.replication.factor"
@@ -181,6 +181,8 @@ class KafkaServer(Settings):
     #: Whether its processes are the replicas of a Kubernetes workload.
     is_workload: bool = False
     uses_zookeeper: bool = False
+    #: Set if its operator runs a ZooKeeper that does not keep its data.
+    volatile_zookeeper: Coordinator | None = None
     #: Set if the name of its data folder changes with its container.
     changing_name: StoreSetting | None = None
     requests: Sequence[ApiRequest] = ()

@@ -50,6 +50,7 @@ def launch_declared(broker: BrokerBuilder, cluster: DeclaredCluster, requests: S
         is_declared=True,
         is_workload=True,
         uses_zookeeper=cluster.uses_zookeeper,
+        volatile_zookeeper=cluster.volatile_zookeeper,
         requests=requests,
         authoriser=cluster.authoriser,
         logins=logins,

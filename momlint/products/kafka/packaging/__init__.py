@@ -132,6 +132,7 @@ PACKAGING = Packaging(
         script_keywords=((b"kafka-", rb"topics|configs|acls"),),
         settings=r"kafka-(?:topics|configs|acls|server-start)"
         r"""|image["']? *:.{0,200}?(?:kafka|cp-server)(?:-native)?(?![\w./-])""",
+        coordinators="zookeeper",
     ),
     unread=Unread(
         SIGNATURES,

@@ -25,7 +25,7 @@ from momlint.products.kafka.packaging.strimzi_fields import (
 from momlint.products.kafka.packaging.strimzi_listeners import ROUTED
 from momlint.products.kafka.packaging.strimzi_placement import pod_sets
 from momlint.products.refused_resources import switch_at
-from momlint.source.stores import DataFolder, Racks, StoreSetting
+from momlint.source.stores import Coordinator, DataFolder, Racks, StoreSetting
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, text_at, walk
 
 #: A larger pool counts as one of unknown size.
@@ -96,6 +96,7 @@ def pod_of(kafka: KubernetesObject, node_pools: Sequence[KubernetesObject]) -> P
         version=_version(spec, uses_zookeeper=uses_zookeeper),
         listeners=[*listeners, *_routed(spec, listeners), _replication(kafka)] if kafka.is_exact else (),
         uses_zookeeper=uses_zookeeper,
+        volatile_zookeeper=_volatile_zookeeper(kafka) if uses_zookeeper else None,
         has_all_listeners=kafka.is_exact and _has_known_ports(spec, listeners),
         authoriser=authoriser_of(kafka)._replace(is_exact=settings is not None),
         secret_prefix=None if is_unknown(secret_prefix) else secret_prefix,
@@ -184,6 +185,16 @@ def _data_folder(spec: Table, node_id: int, at: Scalar) -> DataFolder:
     place = stated(volume, "type") or at
     setting = StoreSetting((place.source.file, place.span), _STORAGE_ADVICE, _STORAGE_MIGRATION)
     return DataFolder(f"/var/lib/kafka/{mount}/kafka-log{node_id}", setting, _IS_LASTING.get(text_at(volume, "type")))
+
+
+def _volatile_zookeeper(kafka: KubernetesObject) -> Coordinator | None:
+    spec = table_at(kafka.body, "spec", "zookeeper")
+    storage = stated(table_at(spec, "storage"), "type")
+    if storage is None or storage.value != "ephemeral" or not kafka.is_exact:
+        return None
+    migration = "Strimzi keeps the storage type of a running ZooKeeper, so migrate to KRaft or to a new cluster"
+    setting = StoreSetting((storage.source.file, storage.span), _STORAGE_ADVICE, migration)
+    return Coordinator("ZooKeeper", ("/var/lib/zookeeper",), setting, text_at(spec, "replicas") != "1")
 
 
 def _listeners(spec: Table) -> Iterator[DeclaredListener]:

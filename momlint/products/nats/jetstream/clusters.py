@@ -46,6 +46,7 @@ def describe(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:
             tuple(_member(broker, network) for broker in servers),
             tuple(stores[id_]),
             subscriber_store=_subscriptions(location),
+            undeclared_store=_undeclared_stream(servers, location),
             is_size_known=is_complete(servers),
             has_shared_address=_has_shared_address(servers),
             assumes=("existing-consumers",) if may_lose_meta_group else (),
@@ -94,6 +95,13 @@ def _member(broker: Broker, network: Network) -> ClusterMember:
 def _subscriptions(location: Location) -> Store:
     """Describe where core NATS keeps the messages of a subscriber: in the buffer of its connection."""
     return Store("", "subscription", location, medium="memory", medium_setting=StoreSetting(location, _CORE_ADVICE))
+
+
+def _undeclared_stream(servers: Servers, location: Location) -> Store | None:
+    """Describe a stream that an application creates. Only a single server shows how many copies it has."""
+    server = server_of(servers[0])
+    is_alone = len(servers) == 1 and is_complete(servers) and not (server.gateway_at or server.system_hubs)
+    return Store("", "stream", location) if is_alone and server.has_jetstream else None
 
 
 def _has_shared_address(servers: Servers) -> bool:
