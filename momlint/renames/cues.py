@@ -30,7 +30,7 @@ def setting_cue(keys: Sequence[str]) -> Cue | None:
     key = read_key(".".join(keys))
     if key.direction:
         return Cue("", key.direction, key.protocol or "")
-    levels = [words for part in ".".join(keys).split(".") if (words := _words(part))][-3:]
+    levels = [*filter(None, map(_words, ".".join(keys).split(".")))]
     words = [word for level in levels[-2:] for word in level]
     if not _has(words, *_NOUNS) or _is_other(words):
         return None
@@ -46,6 +46,7 @@ def code_cue(literal: Literal) -> Cue | None:
     is_index = re.search(r"[\w\])]\[$", keys[-1])
     if is_index or (is_first and _has(called, "lookups") and not _has(called, *_NOUNS, "calls", "weak_calls")):
         return None
+    keys = keys[-1:] if called else keys
     words = [word for key in keys for word in _words(key)]
     # The argument before a default is the key of its setting.
     is_default = _has(called, "lookups") or (literal.previous.isupper() and not _has(words, *_NOUNS, "calls"))
@@ -76,8 +77,8 @@ def _is_messaging_call(called: Sequence[str], *, is_first: bool) -> bool:
 
 def _is_other(words: Sequence[str], *, is_call: bool = False) -> bool:
     """Return whether the words show a value such as a group, a password or the subject of a mail."""
-    last_noun = max((index for index, word in enumerate(words) if _has([word], *_NOUNS)), default=0)
-    if _has(words[-1:], "attributes") or _has(words[last_noun:], "secrets"):
+    last_noun = max((index for index, word in enumerate(words) if _has([word], *_NOUNS)), default=-1)
+    if _has(words[-1:], "attributes") or _has(words[last_noun:], "other_roles"):
         return True
     if words[-1] == "key" and not is_call and not _has(words, "routing_key"):
         return True

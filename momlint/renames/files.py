@@ -25,6 +25,11 @@ def suffix_of(file: str) -> str:
     return ".env" if name.startswith(".env") else posixpath.splitext(name)[1]
 
 
+def is_settings(file: str) -> bool:
+    """Return whether a file has settings, and not code."""
+    return suffix_of(file) in word_lists()["settings"]
+
+
 def is_scanned(path: str) -> bool:
     """Return whether a path below a checked folder holds the code or the settings of a service."""
     lists, suffix = word_lists(), suffix_of(path)

@@ -11,15 +11,16 @@ from typing import Final, NamedTuple
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.findings import Span
 from momlint.renames.cues import Cue, code_cue, setting_cue
-from momlint.renames.files import suffix_of, word_lists
+from momlint.renames.files import is_settings, suffix_of, word_lists
 from momlint.renames.scanning import literals_in
 from momlint.renames.services import Service, with_workloads
 from momlint.source.decoding import Text
 
 #: A whole name or filter. One that ends with a separator is a prefix.
-_NAME: Final = re.compile(r"(?=.*[^\W\d_]{2})(?![\d.-]|.*://|.*:\d+$)[\w.:/+#*>-]{2,255}(?<![._:/-])")
+_NAME: Final = re.compile(r"(?=.*[^\W\d_]{2})(?![\d.-]|.*://|.*\*\*|.*:\d+$)[\w.:/+#*>-]{2,255}(?<![._:/-])")
 WILDCARD: Final = re.compile(r"[+#*>]")
 _DEFAULT: Final = re.compile(r"\\?\$\{(?P<key>[\w.-]+):-?(?P<name>[^{}]+)\}")
+_QUOTED: Final = re.compile(r"""["'`]([^\s"'`]++)(?=["'`])""")
 _VARIABLE: Final = re.compile(r"\b[A-Z][A-Z0-9_]{2,}\b")
 
 
@@ -51,7 +52,7 @@ class Replacement(NamedTuple):
 def mentions_in(file: str, lines: Sequence[str]) -> Iterator[NameMention]:
     """Yield the mentions in the lines of a file."""
     text, suffix = Text("\n".join(lines)), suffix_of(file)
-    literals, is_code = [*literals_in(text.text, suffix)], suffix not in word_lists()["settings"]
+    literals, is_code = [*literals_in(text.text, suffix)], not is_settings(file)
     owned = ((literal, Service()) for literal in literals) if is_code else with_workloads(file, literals)
     for literal, service in owned:
         name, start, keys = literal.value, literal.start, literal.keys
@@ -86,6 +87,8 @@ def mentions_in(file: str, lines: Sequence[str]) -> Iterator[NameMention]:
 
 def replacements_in(file: str, old_lines: Sequence[str], new_lines: Sequence[str]) -> Iterator[Replacement]:
     """Yield the mentions that have another name than in the base. A name that only moves is not replaced."""
+    if not _may_replace(file, old_lines, new_lines):
+        return
     new = [*mentions_in(file, new_lines)]
     old = [*mentions_in(file, old_lines)] if new else []
     old_counts, new_counts = (Counter(mention.name for mention in mentions) for mentions in (old, new))
@@ -110,6 +113,13 @@ def showing_only(spans: Sequence[Span], file: str, lines: Sequence[str]) -> Sour
         if literal.value and beside and not any(start < span.end and span.start < end for span in beside):
             ranges.append(offsets)
     return SourceLines(lines, credentials_of(lines) | FileCredentials(ranges))
+
+
+def _may_replace(file: str, old_lines: Sequence[str], new_lines: Sequence[str]) -> bool:
+    """Return whether an edit both removes and adds a line or, in code, a quoted word. This is faster than a scan."""
+    is_code = not is_settings(file)
+    old, new = (Counter(_QUOTED.findall("\n".join(lines)) if is_code else lines) for lines in (old_lines, new_lines))
+    return bool(old - new and new - old)
 
 
 def _by_slot(mentions: Sequence[NameMention], names: Counter[str], lines: range) -> dict[Hashable, list[NameMention]]:

@@ -16,7 +16,7 @@ from momlint.products.mqtt import filters
 from momlint.products.nats import subjects
 from momlint.renames.cues import has_variable_cue
 from momlint.renames.deployed import DeployedNames
-from momlint.renames.files import suffix_of, word_lists
+from momlint.renames.files import is_settings
 from momlint.renames.mentions import WILDCARD, NameMention, Replacement
 from momlint.renames.services import nearest_folder
 
@@ -88,10 +88,12 @@ def one_sided_renames(
 
 def may_mention(file: str, text: str, names: Collection[str]) -> bool:
     """Return whether a file may have one of some names, a filter for it, or a variable that overrides it."""
-    if suffix_of(file) in word_lists()["settings"] and has_variable_cue(text):
+    if is_settings(file) and has_variable_cue(text):
         return True
-    if any(max(WILDCARD.split(name), key=len).strip("./") in text for name in names):
-        return True
+    for name in names:
+        ends = [""] if is_settings(file) or WILDCARD.search(name) else "\"'`}"
+        if any(max(WILDCARD.split(name), key=len).strip("./") + end in text for end in ends):
+            return True
     return any(names_meet(match[0], name) for match in _FILTER.finditer(text) for name in names)
 
 
@@ -164,7 +166,7 @@ def _may_meet(first: NameMention, second: NameMention, deployed: DeployedNames) 
 
 def _environments(file: str) -> frozenset[str]:
     """Return the environments in the path of a settings file. Code runs in all of them."""
-    return environments_in(words_of(file) if suffix_of(file) in word_lists()["settings"] else ())
+    return environments_in(words_of(file) if is_settings(file) else ())
 
 
 def _differ(first: str, second: str) -> bool:

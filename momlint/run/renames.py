@@ -12,7 +12,7 @@ from momlint.inputs.model import Unit
 from momlint.lint import FileResult, Options
 from momlint.lint.results import add_problem
 from momlint.renames.files import is_scanned
-from momlint.renames.mentions import Replacement, mentions_in, replacements_in, showing_only
+from momlint.renames.mentions import NameMention, Replacement, mentions_in, replacements_in, showing_only
 from momlint.run.arguments import Arguments
 from momlint.run.edited_files import EditedFiles, has_content
 from momlint.run.moves import files_at, moved_files, path_below
@@ -64,7 +64,7 @@ class RenameCheck:
         from momlint.renames.rule import may_mention, one_sided_renames
 
         names = {name for old, mention in replacements for name in (old, mention.name)}
-        mentions = []
+        mentions: list[NameMention] = []
         for file in self._scanned(self._edited.present):
             if (text := self._read(file)) and may_mention(file, text.text, names):
                 mentions += mentions_in(file, text.lines)

@@ -1,6 +1,6 @@
 """Replay histories through MOM850 alone, and print its findings.
 
-    python -m bench.replay_renames REPOSITORY... [--commits 300] [--last HEAD]
+    python -m bench.renames.replay REPOSITORY... [--commits 300] [--last HEAD]
 
 Each commit of the first-parent history is compared with its parent. The rule needs a replaced mention, so only the
 commits that have one are checked out, in a temporary clone. No requirement is read.
@@ -11,6 +11,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
+import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -54,9 +55,21 @@ def replaces_mention(commit: str, read_blob: ReadBlob) -> bool:
     return any(any(replacements_in(file, read(old_name(old)).lines, read(file).lines)) for file, old in origins.items())
 
 
+def check_out(commit: str) -> None:
+    """Check a commit out. If a partial copy of the repository lacks some files, say so and go on without them."""
+    try:
+        git("checkout", "--quiet", "--force", "--detach", commit)
+    except CalledProcessError:
+        if not git("rev-parse", "HEAD").startswith(commit):
+            raise
+        missing = git("ls-files", "--deleted", "-z").split("\0")[:-1]
+        git("update-index", "--skip-worktree", "--", *missing)
+        print(f"{commit[:8]}: {len(missing)} files are missing", file=sys.stderr)
+
+
 def findings_of(commit: str, read_blob: ReadBlob) -> list[Finding]:
     """Check a commit out, and return the findings of the rule."""
-    git("checkout", "--quiet", "--force", "--detach", commit)
+    check_out(commit)
     run = Run(Arguments([os.curdir], allow_empty=True))
     edited, workspace = edited_files(GitRepository(Path.cwd()), "HEAD^", MAX_BYTES), run.options.workspace()
 
