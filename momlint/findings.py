@@ -513,6 +513,9 @@ class Proof:
     in_test_data: int = 0
     #: The ``--exclude`` patterns that leave only the complete deployments of an incomplete run.
     exclusions: tuple[str, ...] = ()
+    #: With ``--base``: the edits of brokers, storage and stores whose effect is known, and the other ones.
+    judged_edits: int = 0
+    unchecked_edits: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -70,6 +70,21 @@ class Scaler(NamedTuple):
     triggers: Sequence[Trigger]
 
 
+class ServiceDefinition(NamedTuple):
+    """The Kubernetes object that starts a service, or its entry in a Compose file, whose `kind` is ``service``."""
+
+    kind: str
+    name: Scalar
+    body: Table
+    #: These are as in `CustomResource`.
+    namespace: str = ""
+    is_exact: bool = True
+    #: The labels that Kustomize adds to its selector.
+    common_labels: Mapping[str, str] = {}
+    #: The whole Compose model.
+    root: Table | None = None
+
+
 @dataclass(slots=True)
 class Service(Placement):
     """One service, whether or not it is a broker.
@@ -108,6 +123,8 @@ class Service(Placement):
     is_application: bool = False
     #: Set for a broker in Kubernetes.
     placed: PlacedPods | None = None
+    #: Only the comparison of two revisions reads this.
+    definition: ServiceDefinition | None = field(default=None, compare=False, repr=False)
 
 
 class UnreadWorkload(NamedTuple):

@@ -16,7 +16,7 @@ from momlint.formats.compose.storage import keeps_host_name, shared_sources, vol
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, ContainerPaths
 from momlint.formats.known_products import Products
-from momlint.formats.model import Service
+from momlint.formats.model import Service, ServiceDefinition
 from momlint.formats.unlisted import unlisted_keys
 from momlint.source.origin import Origin
 from momlint.source.values import Scalar, Table
@@ -112,6 +112,7 @@ def _service(
     ):
         problems += env_problems
     service = Service(name, container, files, problems=problems, environment_known=not env_problems, build=image.steps)
+    service.definition = ServiceDefinition("service", model.services.at[name], definition, root=model.root)
     service.built_from = image.context
     volumes = definition.table("volumes")
     sources = {target: volumes.table(target).string("source") for target in volumes}

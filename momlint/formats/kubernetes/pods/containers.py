@@ -9,14 +9,14 @@ from momlint.formats.compose.layering import add_image
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, ContainerPaths
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
-from momlint.formats.kubernetes.model.objects import tables
+from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.formats.kubernetes.model.workloads import is_sidecar
 from momlint.formats.kubernetes.parsing.fields import pod_gaps
 from momlint.formats.kubernetes.pods.environment import MAX_LINKED_SERVICES, ContainerEnvironment
 from momlint.formats.kubernetes.pods.storage import with_storage
 from momlint.formats.kubernetes.pods.volumes import Volumes
 from momlint.formats.kubernetes.policies.pods import identity_of
-from momlint.formats.model import Service
+from momlint.formats.model import Service, ServiceDefinition
 from momlint.source.values import Scalar, Table, walk
 
 _SECRET_NAME = re.compile(r"secretName|secret(?:Key)?Ref/name|secret/name")
@@ -44,6 +44,7 @@ def start(cluster: KubernetesCluster, pod: Pod) -> Started:
     service.problems += [*pod.problems, *pod_gaps(cluster, pod)]
     service.unmanaged, service.is_application = pod.unmanaged, pod.is_application
     service.pod, service.secrets = identity_of(pod), _secrets(pod)
+    service.definition = _definition(pod.owner.release or pod.owner)
     hook = pod.container.table("lifecycle").table("postStart").table("exec")
     service.post_start = [word.sourced() for word in hook.scalars("command")]
     before = [
@@ -56,6 +57,20 @@ def start(cluster: KubernetesCluster, pod: Pod) -> Started:
         started.files.update(init.files)
         started.variables.extend(init.variables)
     return started
+
+
+def _definition(owner: KubernetesObject) -> ServiceDefinition | None:
+    """Return the object as it is applied. One that momlint derives from Helm values has only some of its fields."""
+    if owner.generated_from:
+        return None
+    return ServiceDefinition(
+        kind=owner.kind,
+        name=owner.name,
+        body=owner.body,
+        namespace=owner.namespace if owner.has_namespace else "",
+        is_exact=owner.is_exact and not (owner.has_unapplied_patch or owner.has_unread_change),
+        common_labels=owner.common_labels,
+    )
 
 
 def _container(cluster: KubernetesCluster, pod: Pod, definition: Table) -> Started:
