@@ -5,6 +5,7 @@
 The script follows first parents, and checks the commits that change a PATH. A PATH is a Git pathspec, and momlint sees
 only the matching files. Each row names the commit in which a finding appears, and the one in which it goes. A finding
 that returns gets another row. The totals go to standard error. The exit code is 1 if a check crashed or timed out.
+With ``--base``, each commit is also compared with the one that was checked before it.
 
 Only Git objects are read, so none of the repository's hooks, filters or scripts run. The script needs ``fork``.
 """
@@ -50,6 +51,8 @@ class Outcome(NamedTuple):
     lines: dict[Identity, int]
     brokers: int
     client_names: int
+    judged_edits: int = 0
+    unchecked_edits: int = 0
 
 
 @dataclass
@@ -97,9 +100,17 @@ class Checkout:
                     file.write(content)
         self._revision = commit
 
+    def record(self) -> None:
+        """Commit the files to a repository of the folder's own, so that the next check can use them as its base."""
+        isolated = {"PATH": os.environ["PATH"], "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
+        git = ["git", "-c", "user.name=replay", "-c", "user.email=replay@example.invalid", "-c", "gc.auto=0"]
+        for arguments in (["init"], ["add", "--all", "--force"], ["commit", "--allow-empty", "--message", "Base"]):
+            subprocess.run([*git, *arguments], cwd=self.folder, env=isolated, check=True, capture_output=True)
+
     def _target(self, name: str) -> Path:
         target = self.folder / name
-        if not target.parent.resolve().is_relative_to(self.folder):
+        resolved = target.parent.resolve() / target.name
+        if not resolved.is_relative_to(self.folder) or ".git" in map(str.lower, resolved.parts):
             raise ValueError(f"the path {name} is outside the repository")
         return target
 
@@ -132,15 +143,17 @@ class Checkout:
 
 
 def check(folder: Path, render: bool) -> Outcome:
-    """Check a folder like ``momlint check . --engine graph``."""
+    """Check a folder like ``momlint check . --engine graph``, and compare it with its recorded base, if any."""
+    base = "HEAD" if (folder / ".git").exists() else None
     with contextlib.chdir(folder):
-        report = momlint.check(".", engine="graph", jobs=1, render=render)
+        report = momlint.check(".", engine="graph", jobs=1, render=render, base=base)
     lines: dict[Identity, int] = {}
     for finding in report.findings:
         if finding.severity is not Severity.NOTE:
             identity = Identity(finding.code, finding.severity.value, finding.file, finding.message)
             lines.setdefault(identity, finding.span.start.line)
-    return Outcome(lines, report.summary.brokers, report.proof.client_names)
+    proof = report.proof
+    return Outcome(lines, report.summary.brokers, proof.client_names, proof.judged_edits, proof.unchecked_edits)
 
 
 def _send_outcome(connection: Connection, folder: Path, render: bool) -> None:
@@ -164,9 +177,14 @@ def check_in_child(folder: Path, render: bool, seconds: float) -> Outcome | None
         receiver.close()
 
 
-def replay(checkout: Checkout, commits: Sequence[str], render: bool, seconds: float) -> dict[str, Outcome | None]:
+def replay(
+    checkout: Checkout, commits: Sequence[str], render: bool, seconds: float, *, compares: bool = False
+) -> dict[str, Outcome | None]:
     """Check each commit."""
     # One check in this process loads the modules, rules and patterns that the children inherit.
+    if compares:
+        checkout.move_to(commits[0])
+        checkout.record()
     checkout.move_to(commits[-1])
     check(checkout.folder, render)
     gc.freeze()
@@ -174,6 +192,8 @@ def replay(checkout: Checkout, commits: Sequence[str], render: bool, seconds: fl
     for commit in commits:
         checkout.move_to(commit)
         outcomes[commit[:_SHORT_HASH]] = check_in_child(checkout.folder, render, seconds)
+        if compares:
+            checkout.record()
     return outcomes
 
 
@@ -208,6 +228,8 @@ def print_totals(commits: Sequence[str], outcomes: Sequence[Outcome], seconds: f
         "commits checked": len(outcomes),
         "commits with a broker": sum(bool(outcome.brokers) for outcome in outcomes),
         "most names that clients may use": max((outcome.client_names for outcome in outcomes), default=0),
+        "edits judged": sum(outcome.judged_edits for outcome in outcomes),
+        "edits not compared": sum(outcome.unchecked_edits for outcome in outcomes),
         "distinct findings": len({identity for outcome in outcomes for identity in outcome.lines}),
         "seconds per commit": f"{seconds / len(commits):.2f}",
     }
@@ -227,6 +249,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("revisions", metavar="RANGE", help="such as v1.0..main, or main for its whole history")
     parser.add_argument("paths", nargs="*", metavar="PATH")
     parser.add_argument("--every", type=_positive, default=1, metavar="N", help="check every Nth commit, and the last")
+    parser.add_argument("--base", action="store_true", help="also report the effects of each commit")
     parser.add_argument("--render", action="store_true", help="run Helm and Kustomize where needed")
     parser.add_argument("--timeout", type=_positive, default=300, metavar="SECONDS", help="the limit for each commit")
     return parser
@@ -246,7 +269,7 @@ def main() -> int:
             commits = checkout.commits(options.revisions)[:: -options.every][::-1]
             if not commits:
                 parser.error(f"no commit in {options.revisions} changes these paths")
-            outcomes = replay(checkout, commits, options.render, options.timeout)
+            outcomes = replay(checkout, commits, options.render, options.timeout, compares=options.base)
         except (OSError, ValueError) as error:
             parser.error(str(error))
     checked = {commit: outcome for commit, outcome in outcomes.items() if outcome is not None}

@@ -1,4 +1,4 @@
-"""Reads the custom resources and the imported definitions of one revision. The products describe each object."""
+"""Reads the brokers, custom resources and imported definitions of one revision."""
 
 from __future__ import annotations
 
@@ -9,19 +9,21 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from momlint.base.loading import load
-from momlint.effects.records import FieldValue, Location, ManagedObject, Persistence, Protection
-from momlint.formats.kubernetes import KUSTOMIZATIONS
+from momlint.effects.documents import field_value, location_in
+from momlint.effects.identities import scope_in
+from momlint.effects.records import FieldValue, ManagedObject, Protection, persistence_of
+from momlint.effects.workloads.reading import Workload, workloads_of
 from momlint.formats.model import Project
-from momlint.inputs.deployment import contents_of
+from momlint.inputs.deployment import contents_of, parts_of
 from momlint.inputs.model import Deployment, Unit, Workspace, attempt, real_place
 from momlint.inputs.opening import open_unit
 from momlint.network.broker import Broker
-from momlint.products.managed import BrokerData, BrokerImports, ImportedObject, ManagedField, ManagedResource
+from momlint.products.managed import BrokerImports, ImportedObject, ManagedField, ManagedResource
 from momlint.products.registry import PRODUCTS
 from momlint.source.credentials import mark_origins
 from momlint.source.gaps import Gap
+from momlint.source.stores import Cluster
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Scalar
 
 _RESOURCE_NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?")
 _WITHOUT_IMPORTS: Final = ("terraform", "cloudformation", "serverless")
@@ -54,6 +56,7 @@ class Deployed:
 
     resources: dict[tuple[str, str], DeployedResource] = field(default_factory=dict)
     brokers: dict[tuple[str, str, str], ImportingBroker] = field(default_factory=dict)
+    workloads: dict[tuple[str, str], Workload] = field(default_factory=dict)
     #: The files that projects have read, and the files and scopes that may declare further resources.
     read_files: set[str] = field(default_factory=set)
     unread: set[str] = field(default_factory=set)
@@ -71,8 +74,18 @@ def read_deployed(units: Sequence[Unit], workspace: Workspace) -> Deployed:
             if contents:
                 _mark_credentials(*contents)
                 _add_resources(deployed, *contents)
-                _add_brokers(deployed, *contents)
+                imports = _add_brokers(deployed, *contents)
+                clusters = attempt(partial(_clusters, unit, workspace))
+                deployed.unread.update(unit.files if clusters is None else ())
+                for workload in workloads_of(clusters or (), *contents, imports):
+                    deployed.workloads.setdefault((workload.managed.scope, workload.managed.address), workload)
     return deployed
+
+
+def _clusters(deployment: Deployment, workspace: Workspace) -> list[Cluster]:
+    return [
+        cluster for part in parts_of(deployment._replace(clients=()), workspace) for cluster in part.joined.clusters
+    ]
 
 
 def _may_have_objects(deployment: Deployment) -> bool:
@@ -94,13 +107,19 @@ def _mark_credentials(brokers: Sequence[Broker], projects: Sequence[Project]) ->
     mark_origins({name: text for broker in brokers for name, text in broker.texts}, origins)
 
 
-def _add_brokers(deployed: Deployed, brokers: Sequence[Broker], projects: Sequence[Project]) -> None:
+def _add_brokers(
+    deployed: Deployed, brokers: Sequence[Broker], projects: Sequence[Project]
+) -> dict[str, BrokerImports]:
+    """Add the brokers that import definitions, and return those by the id of their broker."""
+    imports = {}
     for broker in brokers:
         if broker.kind in PRODUCTS and (describe := PRODUCTS[broker.kind].imports):
             project = next((project for project in projects if project.file == broker.project), None)
             service = broker.id.removeprefix(f"{project.file}#") if project else ""
             importing = ImportingBroker(project or Project(broker.file), service, load(describe)(broker))
             deployed.brokers.setdefault(importing.key, importing)
+            imports[broker.id] = importing.imports
+    return imports
 
 
 def _add_resources(deployed: Deployed, brokers: Sequence[Broker], projects: Sequence[Project]) -> None:
@@ -109,7 +128,7 @@ def _add_resources(deployed: Deployed, brokers: Sequence[Broker], projects: Sequ
         for problem in project.problems:
             if isinstance(problem, Gap) or problem.code == "MOM101":
                 file = real_place(project, problem.file or project.file, problem.span)[0]
-                deployed.unread |= {file, _scope(project, file)}
+                deployed.unread |= {file, scope_in(project, file)}
     resources = [resource for project in projects for resource in project.custom_resources]
     owners = {id(resource): project for project in projects for resource in project.custom_resources}
     hooks = [product.managed_resources for product in PRODUCTS.values() if resources and product.managed_resources]
@@ -121,13 +140,6 @@ def _add_resources(deployed: Deployed, brokers: Sequence[Broker], projects: Sequ
             deployed.resources.setdefault((managed.scope, managed.address), entry).projects.append(project)
 
 
-def _scope(project: Project, file: str) -> str:
-    """Return the overlay or the release that applies a file. A plain manifest is applied by itself."""
-    if project.rendered or project.file.rpartition("/")[2] in (*KUSTOMIZATIONS, "Chart.yaml"):
-        return f"{project.file}#{project.variant}".removesuffix("#")
-    return file
-
-
 def can_exist(facts: ManagedResource) -> bool:
     """Return whether Kubernetes, the operator and the broker may have accepted a resource."""
     name = facts.resource.name.value
@@ -136,8 +148,8 @@ def can_exist(facts: ManagedResource) -> bool:
 
 def _resource_object(facts: ManagedResource, project: Project) -> ManagedObject:
     resource = facts.resource
-    at = _location(resource.name, project)
-    scope, fields = _scope(project, at.file), facts.fields
+    at = location_in(project, resource.name)
+    scope, fields = scope_in(project, at.file), facts.fields
     if not resource.is_exact:
         fields = {name: value._replace(value=None) for name, value in fields.items()}
     protections = {Protection.UNMANAGED: facts.is_unmanaged, Protection.RETAINED: facts.is_retained}
@@ -151,7 +163,7 @@ def _resource_object(facts: ManagedResource, project: Project) -> ManagedObject:
         broker=facts.broker,
         protections=frozenset(protection for protection, is_set in protections.items() if is_set),
         ignored_fields=frozenset("*" if facts.skips_updates else ()),
-        persistence=persistence_of(facts.data),
+        persistence=persistence_of(*facts.data),
         traits=facts.traits,
         delete_command=facts.delete_command,
         deployed_by=at.file if scope == at.file else project.file,
@@ -165,29 +177,13 @@ def imported_object(imported: ImportedObject, project: Project, scope: str) -> M
         scope=scope,
         address=imported.address,
         name=imported.name,
-        at=_location(imported.at, project),
+        at=location_in(project, imported.at),
         fields=_values(imported.fields, project),
         broker=imported.vhost,
-        persistence=persistence_of(imported.data),
+        persistence=persistence_of(*imported.data),
         delete_command=imported.delete_command,
     )
 
 
-def persistence_of(data: BrokerData) -> Persistence:
-    """Return whether a broker with such data still has an object when the next revision is applied."""
-    if data.is_lasting is None:
-        return Persistence.UNKNOWN
-    if data.is_lasting:
-        return Persistence.KEPT
-    return Persistence.ROLLING if data.has_peers else Persistence.LOST
-
-
 def _values(fields: Mapping[str, ManagedField], project: Project) -> dict[str, FieldValue]:
-    return {
-        name: FieldValue(value, _location(at, project) if at else None, expression=written, written=written)
-        for name, (value, written, at) in fields.items()
-    }
-
-
-def _location(at: Scalar, project: Project) -> Location:
-    return Location(*real_place(project, at.source.file, at.span))
+    return {name: field_value(value, project) for name, value in fields.items()}

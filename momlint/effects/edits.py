@@ -2,31 +2,49 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from momlint.effects.records import ChangeEffect, FieldEdit, FieldValue, ManagedObject
-from momlint.effects.table import kinds
+from momlint.effects.table import kinds, matches_any
+from momlint.source.template_variables import unknown_names
 
 
 def edits_by_effect(old: ManagedObject, new: ManagedObject) -> dict[ChangeEffect, tuple[FieldEdit, ...]]:
-    """Return the edits that have an effect in the table. An edit to or from an unknown value is unchecked."""
+    """Return every edit under its effect. One that the table does not decide is unchecked."""
     result: dict[ChangeEffect, tuple[FieldEdit, ...]] = {}
     for field in dict.fromkeys((*new.fields, *old.fields)):
-        before, after = value_of(old, field), value_of(new, field)
-        is_same = before.value == after.value and (after.value is not None or before.expression == after.expression)
-        if is_same or _is_ignored(new, field):
-            continue
-        rows = kinds()[new.kind].rows
-        covering = [row for row in rows if row.covers(field, new.traits)]
-        if before.value is None or after.value is None:
-            holds_others = any(pattern.startswith(f"{field}.") for row in rows for pattern in row.fields)
-            if not covering and not holds_others:
-                continue
-            effect, remedy = ChangeEffect.UNCHECKED, ""
-        elif matching := [row for row in covering if row.matches(before.value, after.value)]:
-            effect, remedy = matching[0].effect, matching[0].remedy
-        else:
-            continue
-        result[effect] = (*result.get(effect, ()), FieldEdit(field, before, after, remedy))
+        before, after = _decided(value_of(old, field), value_of(new, field))
+        if before.value != after.value or (after.value is None and before.expression != after.expression):
+            effect, edit = _judged(FieldEdit(field, before, after), new)
+            result[effect] = (*result.get(effect, ()), edit)
     return result
+
+
+def _judged(edit: FieldEdit, managed: ManagedObject) -> tuple[ChangeEffect, FieldEdit]:
+    kind, field = kinds()[managed.kind], edit.field
+    if _is_ignored(managed, field):
+        return ChangeEffect.HARMLESS, edit
+    covering = [row for row in kind.rows if row.covers(field, managed.traits)]
+    if edit.old.value is None or edit.new.value is None:
+        holds_others = any(pattern.startswith(f"{field}.") for row in kind.rows for pattern in row.fields)
+        if covering or holds_others:
+            return ChangeEffect.UNCHECKED, edit._replace(needs_value=True)
+    else:
+        for row in covering:
+            if row.matches(edit.old.value, edit.new.value):
+                return row.effect, edit._replace(remedy=row.remedy, actor=row.actor)
+    return ChangeEffect.HARMLESS if kind.is_harmless(field) else ChangeEffect.UNCHECKED, edit
+
+
+def _decided(old: FieldValue, new: FieldValue) -> tuple[FieldValue, FieldValue]:
+    """Compare templates as text if they have the same placeholders, as ``${Stage}-a`` and ``${Stage}-b`` do."""
+    if old.is_template and new.is_template and unknown_names(old.written) == unknown_names(new.written):
+        return replace(old, value=old.written), replace(new, value=new.written)
+    if old.is_template and new.value == "":
+        return replace(old, value=old.written), new
+    if new.is_template and old.value == "":
+        return old, replace(new, value=new.written)
+    return old, new
 
 
 def value_of(managed: ManagedObject, field: str) -> FieldValue:
@@ -37,7 +55,13 @@ def value_of(managed: ManagedObject, field: str) -> FieldValue:
     for name, outer in managed.fields.items():
         if outer.value is None and field.startswith(f"{name}."):
             return outer
-    return FieldValue(kinds()[managed.kind].defaults.get(field, ""), stated.at if stated else None)
+    defaults = (value for pattern, value in kinds()[managed.kind].defaults.items() if matches_any(field, [pattern]))
+    return FieldValue(next(defaults, ""), stated.at if stated else None)
+
+
+def name_of(managed: ManagedObject) -> str:
+    """Return the name, or the expression of an unknown name. It is empty if neither exists."""
+    return managed.name or value_of(managed, kinds()[managed.kind].name_field).expression
 
 
 def _is_ignored(managed: ManagedObject, field: str) -> bool:

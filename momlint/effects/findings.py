@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from typing import Any
 
 from momlint.base.old_files import old_name
 from momlint.base.phrasing import phrase
 from momlint.effects.addresses import steps_of
 from momlint.effects.mentions import Mention, added_entries
 from momlint.effects.records import Change, ChangeEffect, FieldValue, Location, Persistence
-from momlint.effects.table import kinds
+from momlint.effects.table import DeployingTool, kinds
 from momlint.effects.wording import describe, remedy
 from momlint.findings import Problem, Related, Severity
 
-__all__ = ["CODES", "describe", "locate", "needs_uses", "not_compared", "problems_of"]
+__all__ = ["CODES", "count_judged", "describe", "locate", "needs_uses", "not_compared", "problems_of"]
 
 CODES = {
     ChangeEffect.RECREATED: "MOM841",
     ChangeEffect.REFUSED: "MOM842",
+    ChangeEffect.UNSUPPORTED: "MOM842",
     ChangeEffect.REPLACED: "MOM843",
+    ChangeEffect.CASCADED: "MOM843",
     ChangeEffect.PRUNED: "MOM843",
     ChangeEffect.REMOVED: "MOM844",
     ChangeEffect.IGNORED: "MOM845",
@@ -29,7 +32,7 @@ CODES = {
 }
 #: The effects whose help offers ``changes.discard``, and all those that it accepts.
 _LOSSES = (ChangeEffect.RECREATED, ChangeEffect.REPLACED, ChangeEffect.PRUNED)
-_DISCARDABLE = (*_LOSSES, ChangeEffect.REMOVED, ChangeEffect.APPLIED)
+_DISCARDABLE = (*_LOSSES, ChangeEffect.REMOVED, ChangeEffect.APPLIED, ChangeEffect.CASCADED)
 
 
 def needs_uses(changes: Sequence[Change]) -> bool:
@@ -41,22 +44,48 @@ def problems_of(
     changes: Sequence[Change], old_discards: Sequence[Mention], new_discards: Sequence[Mention], uses: Sequence[Mention]
 ) -> list[Problem]:
     """Return a problem for each change that is not accepted, and for each added ``discard`` entry without a change."""
+    changes = [*_reported(changes)]
     added = added_entries(old_discards, new_discards)
     used = {entry.at for entry in added if any(map(entry.is_about, changes))}
     problems = [_unused(entry) for entry in added if entry.at not in used]
     for change in changes:
         problem = _problem(change)
         use = next((use for use in uses if use.is_about(change)), None)
-        if change.effect is ChangeEffect.REMOVED and use:
+        if change.effect is ChangeEffect.REMOVED and use and not kinds()[change.old.kind].is_broker:
             problem = _still_used(problem, use, change)
         elif change.effect in _DISCARDABLE and any(entry.is_about(change) for entry in added):
             continue
-        elif change.effect in _LOSSES:
+        elif change.effect in _LOSSES or _removes_broker(change):
             advice = f"to accept the loss, add `{change.old.shown_name}` to `changes.discard` in `topology.yaml`"
             problem = replace(problem, help=f"{problem.help}; {advice}, or in a new one with `momlint: 1`")
         problems.append(problem)
     # The environments of one root module often have the same change.
     return [*{(problem.file, problem.span, problem.message): problem for problem in problems}.values()]
+
+
+def _reported(changes: Iterable[Change]) -> Iterator[Change]:
+    """Yield the changes that have a finding. Each unknown value has its own."""
+    for change in changes:
+        if change.effect is ChangeEffect.UNCHECKED and change.edits:
+            unknown = [edit for edit in change.edits if edit.needs_value]
+            maps = tuple(f"{edit.field}." for edit in unknown)
+            yield from (replace(change, edits=(edit,)) for edit in unknown if not edit.field.startswith(maps))
+            if others := tuple(edit for edit in change.edits if not edit.needs_value):
+                yield replace(change, edits=others)
+        elif change.effect is not ChangeEffect.HARMLESS:
+            yield change
+
+
+def count_judged(changes: Iterable[Change]) -> int:
+    """Count the edits whose effect is known. One that several environments share counts once, if all can judge it."""
+    judged: set[Hashable] = set()
+    unchecked: set[Hashable] = set()
+    for change in changes:
+        edits = unchecked if change.effect is ChangeEffect.UNCHECKED else judged
+        # One edited value may change several fields, as the name of a StatefulSet does.
+        places = [_edited(edit.new, edit.old) or edit.field for edit in change.edits] or [""]
+        edits.update((change.old.at, change.old.shown_name, place) for place in places)
+    return len(judged - unchecked)
 
 
 def not_compared(noun: str, name: str, at: Location, advice: str) -> Problem:
@@ -94,7 +123,9 @@ def _edited(value: FieldValue, other: FieldValue) -> Location | None:
 def _problem(change: Change) -> Problem:
     before, after = _locations(change)
     file, span = after or (old_name(before.file), before.span)
-    is_idle = change.effect is ChangeEffect.LEFT_BEHIND and not kinds()[change.old.kind].is_route
+    data: dict[str, Any] = {"effect": change.effect.value, "name": change.old.shown_name, "address": change.old.address}
+    if change.effect is ChangeEffect.UNCHECKED and change.edits and not change.edits[0].needs_value:
+        data["fields"] = tuple(edit.field for edit in change.edits)
     return Problem(
         code=CODES[change.effect],
         span=span,
@@ -102,9 +133,23 @@ def _problem(change: Change) -> Problem:
         help=remedy(change),
         related=(Related(old_name(before.file), before.span, "before the change"),) if after else (),
         file=file,
-        data={"effect": change.effect.value, "name": change.old.shown_name, "address": change.old.address},
-        severity=Severity.NOTE if is_idle or change.persistence is not Persistence.KEPT else None,
+        data=data,
+        severity=_severity(change),
     )
+
+
+def _severity(change: Change) -> Severity | None:
+    """Return the severity, or None for that of the rule."""
+    is_idle = change.effect is ChangeEffect.LEFT_BEHIND and not kinds()[change.old.kind].is_route
+    is_possible = change.effect is ChangeEffect.CASCADED and not change.dependants
+    if is_idle or is_possible or change.persistence is not Persistence.KEPT:
+        return Severity.NOTE
+    return Severity.WARNING if change.effect is ChangeEffect.UNSUPPORTED or _removes_broker(change) else None
+
+
+def _removes_broker(change: Change) -> bool:
+    kind = kinds()[change.old.kind]
+    return change.effect is ChangeEffect.REMOVED and kind.is_broker and kind.tool is not DeployingTool.RUNTIME
 
 
 def _still_used(problem: Problem, use: Mention, change: Change) -> Problem:

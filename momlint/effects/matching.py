@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 
 from momlint.effects.addresses import is_within, steps_of
-from momlint.effects.edits import edits_by_effect, value_of
+from momlint.effects.dependants import with_dependants
+from momlint.effects.edits import edits_by_effect, name_of
 from momlint.effects.records import (
     Change,
     ChangeEffect,
@@ -25,26 +27,44 @@ from momlint.effects.records import (
 from momlint.effects.table import DeployingTool, kinds
 from momlint.effects.tracking import ObjectPair, pairs_of, scopes_of
 
+#: The effects that an effect of the same object makes irrelevant.
+_OVERRIDES = {
+    ChangeEffect.RECREATED: frozenset(ChangeEffect) - {ChangeEffect.RECREATED},
+    ChangeEffect.REFUSED: frozenset({ChangeEffect.APPLIED, ChangeEffect.REPLACED}),
+    ChangeEffect.REPLACED: frozenset({ChangeEffect.APPLIED, ChangeEffect.UNSUPPORTED}),
+}
+
 
 def compare(old: ManagedObjects, new: ManagedObjects) -> list[Change]:
     """Return the effects of applying `new` to a system that runs `old`."""
     comparison = _Comparison(old, new)
     changes = [change for pair in comparison.pairs for change in comparison.changes_of(pair)]
     changes += _unread_changes(old, new)
-    return [
-        change
-        for change in changes
-        if change.persistence is not Persistence.LOST and change.old.scope not in old.invalid_scopes
-    ]
+    kept = [(pair.old, pair.new) for pair in comparison.pairs if pair.new]
+    return [change for change in with_dependants(changes, kept) if change.old.scope not in old.invalid_scopes]
 
 
-def _name_of(managed: ManagedObject) -> str:
-    """Return the name, or the expression of an unknown name. It is empty if neither exists."""
-    return managed.name or value_of(managed, "name").expression
+def compare_pair(old: ManagedObject, new: ManagedObject | None) -> list[Change]:
+    """Compare an object with its successor, without its dependants."""
+    scope = (new or old).scope
+    successors = ManagedObjects([new] if new else [], scopes={scope})
+    comparison = _Comparison(ManagedObjects([replace(old, scope=scope)], scopes={scope}), successors)
+    return [with_persistence(change) for change in comparison.changes_of(comparison.pairs[0])]
+
+
+def with_persistence(change: Change) -> Change:
+    """Make a change harmless if no data is at stake. Only a broker's old data counts, and its refusal needs none."""
+    if kinds()[change.old.kind].is_broker:
+        persistence = Persistence.KEPT if change.effect is ChangeEffect.REFUSED else change.old.persistence
+        if persistence is Persistence.ROLLING and change.effect.is_loss:
+            persistence = Persistence.LOST
+        new = change.new and replace(change.new, persistence=persistence)
+        change = replace(change, old=replace(change.old, persistence=persistence), new=new)
+    return replace(change, effect=ChangeEffect.HARMLESS) if change.persistence is Persistence.LOST else change
 
 
 def _identity(managed: ManagedObject) -> tuple[str, str, str]:
-    return managed.kind, managed.broker, _name_of(managed)
+    return managed.kind, managed.broker, name_of(managed)
 
 
 class _Comparison:
@@ -54,50 +74,54 @@ class _Comparison:
         self._old_names = {(pair.scope, _identity(pair.old)) for pair in self.pairs}
         self._paired = {pair.new for pair in self.pairs}
         #: The new objects that had their name in the base already.
-        self._continued = {pair.new for pair in self.pairs if pair.new and _name_of(pair.new) == _name_of(pair.old)}
+        self._continued = {pair.new for pair in self.pairs if pair.new and name_of(pair.new) == name_of(pair.old)}
         self._named: dict[tuple[str, str, str], list[ManagedObject]] = defaultdict(list)
-        for managed in filter(_name_of, new.objects):
+        for managed in filter(name_of, new.objects):
             self._named[_identity(managed)].append(managed)
 
     def changes_of(self, pair: ObjectPair) -> Iterator[Change]:
         """Yield the effects on one old object."""
-        if Protection.UNMANAGED in pair.old.protections:
-            return
+        is_unmanaged = any(Protection.UNMANAGED in managed.protections for managed in (pair.old, pair.new) if managed)
         if pair.new is None:
-            yield from self._undeclared(pair)
-        elif Protection.UNMANAGED not in pair.new.protections:
-            yield from self._edited(pair, pair.new)
+            changes = [*self._undeclared(pair)] or [Change(ChangeEffect.HARMLESS, pair.old)]
+        else:
+            changes = [*self._edited(pair, pair.new)]
+        for change in changes:
+            yield replace(change, effect=ChangeEffect.HARMLESS) if is_unmanaged else change
 
     def _edited(self, pair: ObjectPair, new: ManagedObject) -> Iterator[Change]:
         edits = edits_by_effect(pair.old, new)
-        if ChangeEffect.RECREATED in edits:
-            if Protection.RETAINED not in new.protections:
-                yield self._replacement(pair, new, edits[ChangeEffect.RECREATED])
-            return
-        if ChangeEffect.REFUSED in edits:
-            edits.pop(ChangeEffect.APPLIED, None)
+        overridden = {other for effect in edits for other in _OVERRIDES.get(effect, ())}
+        if Protection.RETAINED in new.protections:
+            overridden.add(ChangeEffect.RECREATED)
         for effect, fields in edits.items():
-            yield Change(effect, pair.old, new, fields)
+            if effect in overridden:
+                yield Change(ChangeEffect.HARMLESS, pair.old, new, fields)
+            elif effect is ChangeEffect.RECREATED:
+                yield self._replacement(pair, new, fields)
+            else:
+                yield Change(effect, pair.old, new, fields)
 
     def _replacement(self, pair: ObjectPair, new: ManagedObject, edits: tuple[FieldEdit, ...]) -> Change:
         """Return the effect of edits that need a new object."""
         old = pair.old
         if _covers(self._new.indestructible, pair):
             return Change(ChangeEffect.REFUSED, old, new, edits, is_prevented=True)
-        if _name_of(old) and _name_of(old) == _name_of(new):
+        if name_of(old) and name_of(old) == name_of(new):
             return Change(ChangeEffect.RECREATED, old, new, edits)
         # The names may have moved between addresses, as when a list under `count` loses its first item.
         successor = self._successor(pair)
         if successor is not None and successor not in self._continued:
             return self._relocation(pair, successor)
-        if _name_of(new) and (pair.scope, _identity(new)) in self._old_names:
+        if name_of(new) and (pair.scope, _identity(new)) in self._old_names:
             return Change(ChangeEffect.REMOVED, old)
         return Change(ChangeEffect.REPLACED, old, new, edits)
 
     def _undeclared(self, pair: ObjectPair) -> Iterator[Change]:
         """Yield the effects on an object whose address is gone."""
         old, kind = pair.old, kinds()[pair.old.kind]
-        if Protection.RETAINED in old.protections or not (kind.is_store or kind.tool is DeployingTool.IMPORT):
+        matters = kind.is_store or kind.dependants or kind.tool is DeployingTool.IMPORT
+        if Protection.RETAINED in old.protections or not matters:
             return
         successor = self._successor(pair)
         if _covers(self._new.forgotten, pair):

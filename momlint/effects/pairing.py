@@ -6,27 +6,39 @@ Kubernetes does not track files, so a resource keeps its identity when it moves 
 from __future__ import annotations
 
 import re
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from momlint.effects.dependants import with_dependants
 from momlint.effects.deployed import (
     Deployed,
     DeployedResource,
     ImportingBroker,
     can_exist,
     imported_object,
+)
+from momlint.effects.documents import document_fields
+from momlint.effects.identities import matched_groups, may_be_equal
+from momlint.effects.matching import compare_pair, with_persistence
+from momlint.effects.records import (
+    Change,
+    ChangeEffect,
+    FieldValue,
+    ManagedObject,
+    NamedObject,
+    Persistence,
     persistence_of,
 )
-from momlint.effects.matching import compare
-from momlint.effects.records import Change, ChangeEffect, FieldValue, ManagedObject, ManagedObjects, Persistence
 from momlint.effects.resulting import ResultingState
-from momlint.source.template_variables import unknown_names
+from momlint.effects.table import kinds
+from momlint.effects.workloads.comparison import workload_changes
+from momlint.source.values import folder_of
 
 _KIND: Final = re.compile(rb"""(?m)^[^#\n]{0,200}?\bkind["']? *[:=] *["']?(\w+)""")
 #: Matches a command such as ``clear_parameter shovel to-hub``. The group holds its operands.
 _DELETION: Final = re.compile(r"(?m)^[^#\n]{0,300}?\b(?:clear|delete)_(?:parameter|policy|queue|shovel) (.*)")
+_KEEPING: Final = (ChangeEffect.IGNORED, ChangeEffect.LEFT_BEHIND)
 _PROSE: Final = (".md", ".adoc", ".rst", ".txt")
 
 
@@ -41,6 +53,7 @@ def compare_deployed(old: Deployed, new: Deployed, changed: Mapping[str, bytes])
     """Compare two revisions. `changed` has the new content of the files that differ."""
     state = ResultingState()
     changes = [*_resource_changes(old, new, changed, state)]
+    changes += workload_changes(old.workloads.values(), new.workloads.values(), new.unread, changed)
     deleted = _deleted_names(changed)
     for before, after in _broker_pairs(old, new):
         changes += _import_changes(before, after, deleted, state)
@@ -48,7 +61,7 @@ def compare_deployed(old: Deployed, new: Deployed, changed: Mapping[str, bytes])
     unique: dict[Hashable, Change] = {}
     for change in sorted(changes, key=lambda change: change.persistence is not Persistence.KEPT):
         # Each overlay must accept a loss for itself.
-        overlay = change.old.deployed_by if change.effect in (ChangeEffect.PRUNED, ChangeEffect.REMOVED) else ""
+        overlay = change.old.deployed_by if change.effect.is_loss else ""
         unique.setdefault((change.effect, change.old.at, change.old.name, change.edits, overlay), change)
     return DeployedChanges([*unique.values()], state)
 
@@ -56,10 +69,21 @@ def compare_deployed(old: Deployed, new: Deployed, changed: Mapping[str, bytes])
 def _compared(old: ManagedObject, new: ManagedObject | None) -> list[Change]:
     """Compare an object with its successor."""
     if new is None:
-        return compare(ManagedObjects([old], scopes={old.scope}), ManagedObjects(scopes={old.scope}))
-    old, new = _comparable(old, new), _comparable(new, old)
-    old = replace(old, scope=new.scope)
-    return compare(ManagedObjects([old], scopes={new.scope}), ManagedObjects([new], scopes={new.scope}))
+        return compare_pair(old, None)
+    return compare_pair(_comparable(old, new), _comparable(new, old))
+
+
+def _with_other_fields(entry: DeployedResource, managed: ManagedObject, other: ManagedObject) -> ManagedObject:
+    """Return a resource with the fields that its product describes in both revisions, and the rest of its body."""
+    described = _comparable(managed, other).fields
+    locations = {value.at for value in described.values()}
+    paths = tuple(f"spec.{name}." for name in described)
+    others = {
+        name: value if entry.facts.resource.is_exact else replace(value, value=None)
+        for name, value in document_fields(entry.facts.resource.body, entry.projects[0]).items()
+        if value.at not in locations and not f"{name}.".startswith(paths)
+    }
+    return replace(managed, fields={**described, **others})
 
 
 def _comparable(managed: ManagedObject, other: ManagedObject) -> ManagedObject:
@@ -80,15 +104,51 @@ def _resource_changes(
     old: Deployed, new: Deployed, changed: Mapping[str, bytes], state: ResultingState
 ) -> Iterator[Change]:
     unread_kinds = _unread_kinds(old, new, changed)
-    for before, after in _resource_pairs(old, new):
+    changes: list[Change] = []
+    kept = []
+    for before, successors in _resource_pairs(old, new):
         managed = before.managed
+        has_overlay = managed.deployed_by in changed or managed.deployed_by in new.read_files
         if not can_exist(before.facts):
             continue
-        has_overlay = managed.deployed_by in changed or managed.deployed_by in new.read_files
-        if after is not None and not (has_overlay and _is_unlisted(managed, after.managed)):
-            yield from _edit_changes(before, after, state)
+        if len(successors) > 1:
+            if all(_body(before) != _body(successor) for successor in successors):
+                changes.append(Change(ChangeEffect.UNCHECKED, managed))
+        elif successors and not (has_overlay and _is_unlisted(managed, successors[0].managed)):
+            changes += _edit_changes(before, successors[0], state)
+            if _may_share_address(before, successors[0]):
+                kept.append((managed, successors[0].managed))
         elif managed.kind not in unread_kinds and new.unread.isdisjoint((managed.scope, managed.at.file)):
-            yield from _compared(managed, None)
+            changes += _compared(managed, None)
+        elif kinds()[managed.kind].is_store:
+            changes.append(with_persistence(Change(ChangeEffect.UNCHECKED, managed)))
+    return with_dependants(_with_whole_clusters(changes, old), kept)
+
+
+def _body(entry: DeployedResource) -> dict[str, str]:
+    fields = document_fields(entry.facts.resource.body, entry.projects[0])
+    return {name: value.written for name, value in fields.items()}
+
+
+def _with_whole_clusters(changes: Sequence[Change], old: Deployed) -> Iterator[Change]:
+    """Name the stores of each lost cluster or pool. The loss of a cluster stands for the moves of its parts."""
+    lost = [change.old for change in changes if change.effect.is_loss and kinds()[change.old.kind].is_broker]
+    for change in changes:
+        managed, kind = change.old, kinds()[change.old.kind]
+        follows = change.effect is ChangeEffect.LEFT_BEHIND or (kind.is_broker and change.effect.is_loss)
+        if follows and any(_is_in(managed, cluster, cluster.shown_name) for cluster in lost if not cluster.broker):
+            yield replace(change, effect=ChangeEffect.HARMLESS)
+        elif kind.is_broker and change.effect.is_loss:
+            stores = (entry.managed for entry in old.resources.values() if kinds()[entry.managed.kind].retain)
+            held = (store for store in stores if _is_in(store, managed, managed.broker or managed.shown_name))
+            contents = tuple(NamedObject(kinds()[store.kind].noun, store.shown_name) for store in held)
+            yield replace(change, old=replace(managed, contents=contents))
+        else:
+            yield change
+
+
+def _is_in(part: ManagedObject, holder: ManagedObject, cluster: str) -> bool:
+    return part.broker.partition(" ")[0] == cluster and part.may_run_with(holder)
 
 
 def _is_unlisted(old: ManagedObject, new: ManagedObject) -> bool:
@@ -102,47 +162,53 @@ def _edit_changes(before: DeployedResource, after: DeployedResource, state: Resu
         old = replace(old, address=new.address, ignored_fields=new.ignored_fields)
         if after.facts.has_webhook:
             old, new = replace(old, persistence=Persistence.KEPT), replace(new, persistence=Persistence.KEPT)
-        elif old.broker != new.broker:
-            return  # Another broker creates the object anew, and nothing deletes the old one.
+        elif old.broker != new.broker and not kinds()[old.kind].is_broker:
+            # Another broker creates the object anew, and nothing deletes the old one.
+            yield with_persistence(Change(ChangeEffect.LEFT_BEHIND, old))
+            return
         elif (subjects := before.facts.exclusive_subjects) is not None and old.name != new.name:
             if old.name and new.name and subjects.isdisjoint(after.facts.exclusive_subjects or ()):
-                if old.persistence is not Persistence.LOST:
-                    yield Change(ChangeEffect.LEFT_BEHIND, old)
+                yield with_persistence(Change(ChangeEffect.LEFT_BEHIND, old))
                 return
-            old = replace(old, fields={"name": old.fields["name"]})
-    for change in _compared(old, new):
+            new = replace(new, ignored_fields=new.ignored_fields | (new.fields.keys() - {"name"}))
+    elif kinds()[old.kind].is_broker:  # Its pods and claims are named after it.
+        yield with_persistence(Change(ChangeEffect.REPLACED, old, new))
+        return
+    for change in compare_pair(_with_other_fields(before, old, new), _with_other_fields(after, new, old)):
         if change.effect is ChangeEffect.REFUSED and change.persistence is Persistence.KEPT:
             state.restore(change, before, after)
         yield change
 
 
 def _may_share_address(before: DeployedResource, after: DeployedResource) -> bool:
-    """Return whether two resources may be one. An omitted namespace or a placeholder may stand for any value."""
+    """Return whether two resources may be one."""
     old, new = before.facts.resource, after.facts.resource
-    parts = (old.name.value, new.name.value), (old.namespace, new.namespace)
-    return all(first == second or not (first and second) or unknown_names(first + second) for first, second in parts)
+    return may_be_equal(old.name.value, new.name.value) and may_be_equal(old.namespace, new.namespace)
 
 
-def _resource_pairs(old: Deployed, new: Deployed) -> Iterator[tuple[DeployedResource, DeployedResource | None]]:
-    """Yield each old resource with its successor, or with None if it has none. Skip one that has several."""
-    before, after = {**old.resources}, {**new.resources}
+def _resource_pairs(old: Deployed, new: Deployed) -> Iterator[tuple[DeployedResource, list[DeployedResource]]]:
+    """Yield each old resource with its possible successors."""
     identities: tuple[Callable[[DeployedResource], Hashable], ...] = (
         lambda entry: (entry.managed.scope, entry.managed.address),
         lambda entry: entry.managed.address,
         lambda entry: (entry.managed.scope, _broker_name(entry)),
         lambda entry: (entry.managed.scope, entry.managed.kind, entry.facts.resource.name.value),
         _broker_name,
+        _cluster_role,
     )
-    for identity in identities:
-        successors = _grouped(after, identity)
-        for shared, keys in _grouped(before, identity).items():
-            if shared in successors:
-                olds, news = [before.pop(key) for key in keys], [after.pop(key) for key in successors[shared]]
-                if len(olds) == len(news) == 1:
-                    yield olds[0], news[0]
     # Two plain manifests may declare one resource, and the removal of one of them deletes nothing.
     plain = {_in_folder(entry.managed) for entry in new.resources.values()} - {None}
-    yield from ((entry, None) for entry in before.values() if _in_folder(entry.managed) not in plain)
+    for olds, news in matched_groups(old.resources.values(), new.resources.values(), identities):
+        for entry in olds:
+            if news or _in_folder(entry.managed) not in plain:
+                # A successor that several resources share is as uncertain as several successors.
+                yield entry, news * len(olds)
+
+
+def _cluster_role(entry: DeployedResource) -> Hashable:
+    """Return what a renamed cluster or node pool keeps, or None for any other resource."""
+    managed = entry.managed
+    return (folder_of(managed.scope), managed.kind, managed.traits) if kinds()[managed.kind].is_broker else None
 
 
 def _broker_name(entry: DeployedResource) -> Hashable:
@@ -152,15 +218,6 @@ def _broker_name(entry: DeployedResource) -> Hashable:
 def _in_folder(managed: ManagedObject) -> tuple[str, str] | None:
     is_plain = managed.scope == managed.at.file
     return (managed.scope.rpartition("/")[0], managed.address) if is_plain else None
-
-
-def _grouped(
-    resources: Mapping[tuple[str, str], DeployedResource], identity: Callable[[DeployedResource], Hashable]
-) -> dict[Hashable, list[tuple[str, str]]]:
-    groups = defaultdict(list)
-    for key, entry in resources.items():
-        groups[identity(entry)].append(key)
-    return groups
 
 
 def _unread_kinds(old: Deployed, new: Deployed, changed: Mapping[str, bytes]) -> set[str]:
@@ -201,7 +258,7 @@ def _deleted_names(changed: Mapping[str, bytes]) -> set[str]:
 def _import_changes(
     before: ImportingBroker, after: ImportingBroker, deleted: set[str], state: ResultingState
 ) -> Iterator[Change]:
-    scope, persistence = "#".join(filter(None, after.key)), persistence_of(after.imports.data)
+    scope, persistence = "#".join(filter(None, after.key)), persistence_of(*after.imports.data)
     # Of two entries for one queue or exchange, the first counts.
     declared = {entry.address: entry for entry in reversed(after.imports.objects)}
     existing = {entry.address: entry for entry in reversed(before.imports.objects)}
@@ -219,6 +276,6 @@ def _import_changes(
             new = replace(imported_object(successor, after.project, scope), persistence=old.persistence)
         changes = _compared(old, new) if entry.kind else []
         yield from changes
-        change = next((change for change in changes if change.effect is not ChangeEffect.UNCHECKED), None)
+        change = next((change for change in changes if change.effect in _KEEPING), None)
         if old.persistence is Persistence.KEPT and (change or successor is None):
             state.keep(entry, successor, source=before.project, broker=after, change=change)

@@ -48,6 +48,15 @@ class FieldValue:
     expression: str = ""
     written: str = ""
     via: tuple[Supplier, ...] = ()
+    #: Whether `written` is literal text around placeholders, each of which has one value in both revisions.
+    is_template: bool = False
+
+
+class NamedObject(NamedTuple):
+    """An object as a message names it."""
+
+    noun: str
+    name: str
 
 
 class Protection(enum.Enum):
@@ -67,6 +76,15 @@ class Persistence(enum.Enum):
     UNKNOWN = enum.auto()
     #: The members keep no data, but they are replaced one by one and copy it from each other.
     ROLLING = enum.auto()
+
+
+def persistence_of(is_lasting: bool | None, has_peers: bool) -> Persistence:
+    """Return whether a broker with such data still has an object when the next revision is applied."""
+    if is_lasting is None:
+        return Persistence.UNKNOWN
+    if is_lasting:
+        return Persistence.KEPT
+    return Persistence.ROLLING if has_peers else Persistence.LOST
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,11 +115,17 @@ class ManagedObject:
     called_at: Location | None = None
     #: The variable file, root module or overlay that tells its deployment from others which share its file.
     deployed_by: str = ""
+    #: The stores that a broker or its volume holds.
+    contents: tuple[NamedObject, ...] = ()
 
     @property
     def shown_name(self) -> str:
         """Return the name, or the address if the name is unknown."""
         return self.name or self.address
+
+    def may_run_with(self, other: ManagedObject) -> bool:
+        """Return whether two objects are in one scope, or are both in plain manifests."""
+        return self.scope == other.scope or (self.scope == self.at.file and other.scope == other.at.file)
 
 
 class Unread(NamedTuple):
@@ -172,25 +196,39 @@ class ChangeEffect(enum.StrEnum):
     #: A store is deleted, and created empty under its old name.
     RECREATED = "recreated"
     REFUSED = "refused"
-    #: A store is deleted, and created empty under another name.
+    #: Nothing refuses the edit, but the running broker cannot follow it.
+    UNSUPPORTED = "unsupported"
+    #: A store is deleted, and created empty under another name. A broker starts on other storage.
     REPLACED = "replaced"
     #: A store that is still declared is deleted with its old resource.
     PRUNED = "pruned"
     REMOVED = "removed"
+    #: The deletion of an object takes others with it, which are still declared.
+    CASCADED = "cascaded"
     IGNORED = "ignored"
     LEFT_BEHIND = "left-behind"
     #: The edit applies, and affects the stored messages, as a shorter retention does.
     APPLIED = "applied"
     UNCHECKED = "unchecked"
+    #: The edit loses nothing, or another change of the same object decides the outcome. It is counted, not reported.
+    HARMLESS = "harmless"
+
+    @property
+    def is_loss(self) -> bool:
+        """Return whether the old object is deleted, or loses its data."""
+        return self in (ChangeEffect.RECREATED, ChangeEffect.REPLACED, ChangeEffect.PRUNED, ChangeEffect.REMOVED)
 
 
 class FieldEdit(NamedTuple):
-    """The two values of a field. `remedy` is the advice of the row that matched."""
+    """The two values of a field. `remedy` and `actor` come from the row that matched."""
 
     field: str
     old: FieldValue
     new: FieldValue
     remedy: str = ""
+    actor: str = ""
+    #: Whether a row could decide the edit if both values were known.
+    needs_value: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -207,6 +245,8 @@ class Change:
     #: A ``moved`` block helps in neither case.
     is_between_scopes: bool = False
     is_address_reused: bool = False
+    #: The objects that go with it.
+    dependants: tuple[NamedObject, ...] = ()
 
     @property
     def persistence(self) -> Persistence:

@@ -16,7 +16,7 @@ from momlint.run.edited_files import relative_name
 #: An input may take values from such a file, even if the file is no input itself.
 _DATA_SUFFIXES = (".yaml", ".yml", ".json", ".env", ".properties", ".conf", ".tpl", ".hcl", ".csv", ".txt")
 _TERRAFORM_SUFFIXES = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES)
-#: The comparison reads Terraform modules by themselves, and knows no objects in the other formats.
+#: The comparison reads the modules and templates of these formats by themselves.
 _UNGROUPED_FORMATS = frozenset(("terraform", "cloudformation", "serverless"))
 
 

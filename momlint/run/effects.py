@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from momlint.effects.findings import needs_uses, problems_of
+from momlint.effects.findings import count_judged, needs_uses, problems_of
 from momlint.effects.matching import compare
 from momlint.effects.mentions import Mention, discards_of, surviving, uses_of
-from momlint.effects.records import Change, ChangeEffect
+from momlint.effects.records import Change, ChangeEffect, ManagedObjects
 from momlint.findings import Finding, Problem
 from momlint.formats.terraform.affected import ModuleGraph
 from momlint.inputs.kinds import TOPOLOGY
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from momlint.effects.resulting import ResultingState
     from momlint.topology.load import LoadedTopology
 
+_STACK_FORMATS = ("cloudformation", "serverless")
+
 
 class ChangeEffects:
     """The effects of the `edited` files. `kinds` and `units` are the inputs and units of the work tree."""
@@ -44,10 +46,13 @@ class ChangeEffects:
         #: The module files that were read in the base.
         self._old_modules: list[str] = []
         self.state: ResultingState | None = None
+        self.judged_edits = 0
 
     def problems(self) -> list[Problem]:
         """Compare the revisions, and return the effects that ``changes.discard`` does not accept."""
-        changes = [*self._terraform_changes(), *self._deployed_changes()]
+        changes = [*self._terraform_changes(), *self._stack_changes(), *self._deployed_changes()]
+        self.judged_edits = count_judged(changes)
+        changes = [change for change in changes if change.effect is not ChangeEffect.HARMLESS]
         places = {
             place
             for change in changes
@@ -156,6 +161,20 @@ class ChangeEffects:
         new = read_objects(new_graph.files_of(affected), new_access, workspace.variables, products, old.root_modules)
         return compare(old, new)
 
+    def _stack_changes(self) -> list[Change]:
+        """Compare the CloudFormation templates and Serverless services that are edited, or that read an edited file."""
+        base, workspace = self._base, self._workspace
+        affected = self._edited.union(*(names for names in self._names if not self._edited.isdisjoint(names)))
+        formats = (*base.kinds.items(), *self._kinds.items(), *packaging_files(self._units).items())
+        templates = {file: format_ for file, format_ in formats if file in affected and format_ in _STACK_FORMATS}
+        if not templates:
+            return []
+        from momlint.effects.cloudformation.comparison import compare_stacks
+
+        with base.entered():
+            old = _read_stacks(templates, base.workspace)
+        return [*compare_stacks(old, _read_stacks(templates, workspace))] if old.objects else []
+
     def _may_affect(self, old_kinds: Mapping[str, str]) -> bool:
         """Return whether an edit may concern the grouped inputs. Only the base shows who read a deleted file."""
         grouped = (names for unit, names in zip(self._units, self._names, strict=True) if is_grouped(unit))
@@ -167,27 +186,47 @@ class ChangeEffects:
         )
 
     def _deployed_changes(self) -> list[Change]:
-        """Compare the Kubernetes resources and the definitions files."""
+        """Compare the brokers, their claims, the custom resources and the definitions files."""
         base, workspace = self._base, self._workspace
         old_kinds = grouped_inputs(base.kinds, self._units)
-        if not old_kinds or not self._may_affect(old_kinds):
+        with base.entered():
+            old_contents = _contents(self._edited if old_kinds else (), base.workspace)
+        # No unit lists the file of a claim.
+        has_claims = any(b"PersistentVolumeClaim" in data for data in old_contents.values())
+        if not old_kinds or not (has_claims or self._may_affect(old_kinds)):
             return []
         from momlint.effects.deployed import read_deployed
         from momlint.effects.pairing import compare_deployed
+        from momlint.effects.workloads.claims import claim_changes, files_naming, read_claims
 
+        old_claims = read_claims(old_contents)
         new_units = [pair for pair in zip(self._units, self._names, strict=True) if is_grouped(pair[0])]
         with base.entered():
             grouped = filter(is_grouped, units_of([*old_kinds], base.workspace, old_kinds))
             old_units = [(unit, names_in(unit, base.workspace)) for unit in grouped]
-            files = connected_files(self._edited, [names for _, names in (*old_units, *new_units)])
+            users = files_naming(old_claims, _contents(old_kinds, base.workspace)) if old_claims.objects else set()
+            files = connected_files(self._edited | users, [names for _, names in (*old_units, *new_units)])
             old = read_deployed(_readers_of(files, old_units), base.workspace)
-        if not (old.resources or old.brokers):
+        if not (old.resources or old.brokers or old.workloads):
             return []
         new = read_deployed(_readers_of(files, new_units), workspace)
-        contents = {file: attempt(partial(workspace.access(file).read, file)) for file in sorted(self._edited)}
-        compared = compare_deployed(old, new, {file: data for file, data in contents.items() if data is not None})
+        contents = _contents(self._edited, workspace)
+        compared = compare_deployed(old, new, contents)
         self.state = compared.state
-        return compared.changes
+        return [*compared.changes, *claim_changes(old_claims, read_claims(contents), new.workloads.values())]
+
+
+def _contents(files: Iterable[str], workspace: Workspace) -> dict[str, bytes]:
+    """Return the files that exist in a revision."""
+    contents = {file: attempt(partial(workspace.access(file).read, file)) for file in sorted(files)}
+    return {file: data for file, data in contents.items() if data is not None}
+
+
+def _read_stacks(templates: Mapping[str, str], workspace: Workspace) -> ManagedObjects:
+    from momlint.effects.cloudformation.reading import read_stacks
+
+    present = {file: format_ for file, format_ in templates.items() if os.path.isfile(file)}
+    return read_stacks(present, access_to([*templates], workspace), workspace.variables, known_products())
 
 
 def _has_packages(unit: Unit) -> bool:

@@ -20,6 +20,15 @@ def edit(files):
             write({name: text})
 
 
+def files_in(folder):
+    return {path.relative_to(folder): path.read_text() for path in folder.rglob("*") if path.is_file()}
+
+
+def effects_in(report):
+    """Return the code and severity of each finding about the running system."""
+    return [f"{finding.code} {finding.severity}" for finding in report.findings if "effect" in finding.data]
+
+
 def commit():
     environment = {"PATH": os.environ["PATH"], "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
     git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid"]
@@ -44,7 +53,7 @@ def terraform_changes(before, edits):
         return read_objects(names, Workspace(root=".").access("main.tf"), {}, known_products(), folders)
 
     old = read(before, ())
-    return compare(old, read(edits, old.root_modules))
+    return [change for change in compare(old, read(edits, old.root_modules)) if change.effect != "harmless"]
 
 
 def topic(label="a", name='"orders"', partitions=6, more=""):

@@ -107,7 +107,8 @@ def compared(folder, old, new, workspace=WORKSPACE):
         with chdir(folder / name), ReadCache().active():
             revisions.append(read_deployed(_units(workspace), workspace))
     changed = {name: text.encode() for name, text in as_files(new).items() if as_files(old).get(name) != text}
-    return compare_deployed(*revisions, changed)
+    result = compare_deployed(*revisions, changed)
+    return result._replace(changes=[change for change in result.changes if change.effect != "harmless"])
 
 
 def resulting_contents(folder, old, new):

@@ -5,13 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.effects.histories import check_change
+from tests.effects.histories import check_change, files_in
 
 CASES = sorted((Path(__file__).parent / "cases").iterdir())
-
-
-def files_in(folder):
-    return {path.relative_to(folder): path.read_text() for path in folder.rglob("*") if path.is_file()}
 
 
 @pytest.mark.slow

@@ -37,16 +37,16 @@ IN_FOLDER = COMPOSE.replace("- data:", "- ./data:")
 CLEAR = {"clear.sh": "#!/bin/sh\ndocker compose exec loom rabbitmqctl clear_parameter shovel move\n"}
 CASES = {
     "queue type": (queues(), queues(arguments=QUORUM), "ignored"),
-    "default queue type": (queues(), queues(settings="default_queue_type = quorum\n"), "ignored"),
+    "default queue type": (queues(), queues(settings="default_queue_type = quorum\n"), "unchecked ignored"),
     "stated default": (queues(), queues(arguments={"x-queue-type": "classic"}), ""),
     "transient queue": (queues(durable=False), queues(), ""),
     "no volume": (queues(NO_VOLUME), queues(NO_VOLUME, arguments=QUORUM), ""),
     "first volume": (queues(NO_VOLUME), queues(arguments=QUORUM), ""),
-    "other volume": (queues(), queues(COMPOSE.replace("data:", "data2:"), arguments=QUORUM), ""),
+    "other volume": (queues(), queues(COMPOSE.replace("data:", "data2:"), arguments=QUORUM), "replaced"),
     "same folder": (queues(IN_FOLDER), queues(IN_FOLDER, arguments=QUORUM), "ignored"),
-    "other folder": (queues(IN_FOLDER), queues(IN_FOLDER.replace("./data", "./new"), arguments=QUORUM), ""),
+    "other folder": (queues(IN_FOLDER), queues(IN_FOLDER.replace("./data", "./new"), arguments=QUORUM), "replaced"),
     "no host name": (queues(NO_HOST_NAME), queues(NO_HOST_NAME, arguments=QUORUM), ""),
-    "other host name": (queues(), queues(COMPOSE.replace("name: loom", "name: mill"), arguments=QUORUM), ""),
+    "other host name": (queues(), queues(COMPOSE.replace("name: loom", "name: mill"), arguments=QUORUM), "replaced"),
     "unknown argument": (queues(), queues(arguments={"x-queue-type": "${TYPE}"}), "unchecked"),
     "binding key": (bound("a"), bound("b"), "left-behind"),
     "unknown binding key": (bound("a"), bound("${KEY}"), ""),
@@ -54,8 +54,8 @@ CASES = {
     "shovel name": (shovels(), shovels("new"), "left-behind"),
     "shovel target": (shovels(), shovels(target="spare"), ""),
     "cleared shovel": (shovels(), shovels("new") | CLEAR, ""),
-    "broken file": (shovels(), shovels() | {"definitions.json": "{"}, ""),
-    "removed broker": (shovels(), {}, ""),
+    "broken file": (shovels(), shovels() | {"definitions.json": "{"}, "unchecked"),
+    "removed broker": (shovels(), {}, "removed"),
 }
 
 
@@ -63,7 +63,7 @@ CASES = {
 def test_the_effect_of_an_edit(tmp_path, old, new, effect):
     changes, state = compared(tmp_path, old, new)
     assert [change.effect for change in changes] == effect.split()
-    assert bool(state.kept) == (effect in ("ignored", "left-behind"))
+    assert bool(state.kept) == effect.endswith(("ignored", "left-behind"))
 
 
 def test_a_file_without_a_container_changes_no_state(tmp_path):

@@ -23,9 +23,9 @@ from tests.effects.revisions import WORKSPACE, compared, nats_server, resource, 
 pytestmark = pytest.mark.slow
 
 
-def pool(*sizes, replicas=3):
+def pool(*sizes, replicas=3, roles=("broker", "controller")):
     volumes = [{**CLAIM, "id": number, "size": size} for number, size in enumerate(sizes)]
-    spec = {"replicas": replicas, "roles": ["broker", "controller"], "storage": {"type": "jbod", "volumes": volumes}}
+    spec = {"replicas": replicas, "roles": [*roles], "storage": {"type": "jbod", "volumes": volumes}}
     cluster = resource(STRIMZI, "Kafka", "main", {"kafka": {"version": "4.0.0"}})
     return cluster + resource(STRIMZI, "KafkaNodePool", "nodes", spec, labels=MEMBER)
 
@@ -56,6 +56,7 @@ def chart(partitions):
 
 
 RENAMED = topic("new", topicName="orders")
+BROKERS = pool("1Ti", roles=["broker"])
 CRUISING = kafka(cruiseControl={})
 CASES = {
     "fewer partitions": (topic(), topic(partitions=3), "refused"),
@@ -66,7 +67,7 @@ CASES = {
     "replicas": (kafka() + topic(), kafka() + topic(replicas=3), "refused"),
     "replicas with Cruise Control": (kafka() + topic(), CRUISING + topic(replicas=3), ""),
     "replicas in an unknown cluster": (topic(), topic(replicas=3), "unchecked"),
-    "same replicas in an unknown cluster": (kafka() + topic(), topic(), ""),
+    "same replicas in an unknown cluster": (kafka() + topic(), topic(), "removed"),
     "replicas that never fitted": (kafka() + topic(replicas=5), kafka() + topic(replicas=3), ""),
     "retention": (topic(config={"retention.ms": -1}), topic(config={"retention.ms": 9}), "applied"),
     "topic address": (topic(), RENAMED, "pruned"),
@@ -77,21 +78,35 @@ CASES = {
     "stated namespace": (topic().replace("  namespace: works\n", ""), topic(), ""),
     "file": (topic(), {"topics/orders.yaml": topic()}, ""),
     "file and partitions": (topic(), {"topics/orders.yaml": topic(partitions=1)}, "refused"),
-    "other cluster": (topic(), topic(partitions=1).replace("main", "next"), ""),
+    "other cluster": (topic(), topic(partitions=1).replace("main", "next"), "left-behind"),
     "removed topic": (kafka() + topic(), kafka(), "removed"),
     "removed topic without data": (kafka(EPHEMERAL, 1) + topic(), kafka(EPHEMERAL, 1), ""),
     "unlisted file": (listing("kafka.yaml, topic.yaml"), listing("kafka.yaml"), "removed"),
-    "broken file": (topic(), topic() + "  x: [\n", ""),
-    "unrendered chart": (kafka() + topic(), chart(6), ""),
+    "broken file": (topic(), topic() + "  x: [\n", "unchecked"),
+    "unrendered chart": (kafka() + topic(), chart(6), "unchecked unchecked"),
     "patch": (overlay(12), overlay(8), "refused"),
-    "overlay namespace": (overlay(), overlay(namespace="live"), "pruned"),
+    "overlay namespace": (overlay(), overlay(namespace="live"), "replaced pruned"),
     "storage type": (kafka(EPHEMERAL), kafka(), "refused"),
     "storage class": (kafka(), kafka({**CLAIM, "class": "fast"}), "refused"),
     "ZooKeeper storage": (kafka(zookeeper=EPHEMERAL), kafka(), "refused"),
     "smaller volume": (pool("1Ti"), pool("900Gi"), "refused"),
     "equal volume": (pool("1024Gi"), pool("1Ti"), ""),
     "added volume": (pool("1Ti"), pool("2Ti", "1Gi"), ""),
-    "fewer brokers": (pool("1Ti", replicas=5), pool("1Ti"), "applied"),
+    "fewer controllers": (pool("1Ti", replicas=5), pool("1Ti"), "unsupported"),
+    "fewer brokers": (pool("1Ti", replicas=5, roles=["broker"]), BROKERS, "applied"),
+    "more brokers": (BROKERS, pool("1Ti", replicas=5, roles=["broker"]), ""),
+    "removed volume": (pool("1Ti", "1Ti"), pool("1Ti"), "replaced"),
+    "pool name": (BROKERS, BROKERS.replace("nodes", "data"), "replaced"),
+    "controller pool name": (pool("1Ti"), pool("1Ti").replace("nodes", "data"), "unsupported replaced"),
+    "first pool under another name": (kafka(), BROKERS, "replaced unchecked"),
+    "first pool that adopts the pods": (kafka(), BROKERS.replace("nodes", "kafka"), "unchecked"),
+    "cluster name": (BROKERS + topic(), (BROKERS + topic()).replace("main", "next"), "replaced"),
+    "name of an ephemeral cluster": (kafka(EPHEMERAL), kafka(EPHEMERAL).replace("main", "next"), ""),
+    "unlisted topic setting": (topic(), topic(config={"remote.storage.enable": True}), "unchecked"),
+    "RabbitMQ cluster name": (cluster(), cluster().replace("pottery", "studio"), "replaced"),
+    "address of a bound queue": (queue() + binding("a"), queue("new") + binding("a"), "cascaded pruned"),
+    "removed exchange and binding": (queue() + exchange() + binding("a"), queue(), ""),
+    "removed virtual host": (member("Vhost", "v", name="v") + queue(vhost="v"), queue(vhost="v"), "cascaded removed"),
     "fewer nodes": (cluster(replicas=5), cluster(), "refused"),
     "no nodes": (cluster(), cluster(replicas=0), ""),
     "less than the default storage": (cluster(), cluster(persistence={"storage": "5Gi"}), "refused"),
@@ -110,7 +125,7 @@ CASES = {
     "stream storage": (stream(), stream(storage="file"), "refused"),
     "default stream storage": (stream(), stream(storage="memory"), ""),
     "work queue": (stream(), stream(retention="workqueue"), "refused"),
-    "interest": (nats_server("2.10.1") + stream(), nats_server("2.10.1") + stream(retention="interest"), ""),
+    "interest": (nats_server("2.10.1") + stream(), nats_server("2.10.1") + stream(retention="interest"), "unchecked"),
     "interest in 2.9": (nats_server("2.9") + stream(), nats_server("2.9") + stream(retention="interest"), "refused"),
     "stream age": (stream(maxAge="2h"), stream(maxAge="90m"), "applied"),
     "stream name": (stream(), stream(name="SALES", subjects=["sales.>"], storage="file"), "left-behind"),

@@ -128,7 +128,7 @@ EDITS = {
     "its inputs": (call("m", 'name = "q"\ncreate_dlq = true', SQS), call("m", 'name = "r"', SQS), "replaced removed"),
     "stream storage": (stream(), stream('storage = "memory"'), "recreated"),
     "work queue": (stream(), stream('retention = "workqueue"'), "refused"),
-    "interest": (stream(), stream('retention = "interest"'), ""),
+    "interest": (stream(), stream('retention = "interest"'), "unchecked"),
 }
 
 

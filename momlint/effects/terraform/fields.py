@@ -25,7 +25,9 @@ class FieldReader(NamedTuple):
         for name in (name for name in body.names() if name in names):
             value = body.given(name)
             if name not in body.block.arguments and (nested := body.blocks(name)):
-                fields |= self.read(nested[0], [*nested[0].names()], f"{prefix}{name}.")
+                for number, block in enumerate(nested):
+                    path = f"{prefix}{name}.{number}." if number else f"{prefix}{name}."
+                    fields |= self.read(block, [*block.names()], path)
                 continue
             if prefix + name in self.documents:
                 value = _decoded(value)

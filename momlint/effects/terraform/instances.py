@@ -11,7 +11,7 @@ from momlint.effects.addresses import AddressStep, Steps, address_of, without_ke
 from momlint.effects.records import FieldValue, ManagedObject, ManagedObjects, Protection, Unread, location_of
 from momlint.effects.table import kinds
 from momlint.effects.terraform.fields import FieldReader
-from momlint.effects.terraform.sqs_module import INPUTS, is_sqs_module, queues_of
+from momlint.effects.terraform.sqs_module import is_sqs_module, queues_of
 from momlint.effects.terraform.statements import lifecycle_setting
 from momlint.effects.terraform.suppliers import SupplierSearch
 from momlint.formats.guards import digest
@@ -71,12 +71,12 @@ class InstanceReader:
     def _add_resource(self, module: Module, instance: ResourceInstance, steps: Steps, call: HclBlock | None) -> None:
         kind = kinds()[instance.type]
         reader = FieldReader(self._search(module, instance.block, steps), kind.documents)
-        fields = reader.read(instance, {pattern.partition(".")[0] for row in kind.rows for pattern in row.fields})
+        fields = reader.read(instance, [*instance.names()])
         self._add(reader, steps, fields, module.provider_of(instance)[1], call)
 
     def _add_queues(self, module: Module, remote: RemoteModule, steps: Steps, call: HclBlock | None) -> None:
         reader = FieldReader(self._search(module, remote.block, steps), documents=())
-        queues = queues_of(reader.read(remote.inputs, INPUTS))
+        queues = queues_of(reader.read(remote.inputs, [*remote.inputs.names()]))
         if queues is None:
             self._add_unread(module, remote.block, steps)
             return
@@ -96,11 +96,12 @@ class InstanceReader:
     ) -> None:
         type_, block = steps[-1].block.partition(".")[0], reader.search.block
         kind = kinds()[type_]
-        name = fields["name"].value if "name" in fields else None
+        name = fields[kind.name_field].value if kind.name_field in fields else None
         if name and not re.fullmatch(kind.valid_name, name):
             return  # The broker has refused to create it.
 
-        connection = [] if provider is None else [*reader.read(provider, kind.connection).values()]
+        settings = {} if provider is None else reader.read(provider, kind.connection, "provider.")
+        connection = [*settings.values()]
         connection.append(fields.get(kind.namespace, FieldValue(kind.defaults.get(kind.namespace, ""))))
         is_retained = lifecycle_setting(block, "destroy") == "false"
         managed = ManagedObject(
@@ -109,15 +110,20 @@ class InstanceReader:
             address=address_of(steps),
             name=name,
             at=location_of(block.at),
-            fields=fields,
+            fields={**fields, **settings},
             # A URL may hold a password.
             broker=digest(repr(sorted(value.value or value.written for value in connection))),
             protections=frozenset([Protection.RETAINED] if is_retained else []),
             ignored_fields=frozenset(_ignored_fields(block)),
+            traits=frozenset({"triggered"} if _has_trigger(block) else ()),
             called_at=location_of(call.at) if call else None,
             deployed_by=self._environment.file or reader.search.module.run.folder,
         )
         self._result.objects.append(managed)
+
+
+def _has_trigger(block: HclBlock) -> bool:
+    return any(inner.type == "lifecycle" and "replace_triggered_by" in inner.arguments for inner in block.blocks)
 
 
 def _ignored_fields(block: HclBlock) -> Iterator[str]:

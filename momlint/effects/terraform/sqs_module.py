@@ -12,7 +12,7 @@ from momlint.formats.terraform.blocks import HclBlock
 
 _RETENTION = "message_retention_seconds"
 _SWITCHES = {"create": "true", "create_dlq": "false", "fifo_queue": "false", "use_name_prefix": "false"}
-INPUTS = (*_SWITCHES, "name", "dlq_name", _RETENTION, f"dlq_{_RETENTION}")
+_MODELLED = (*_SWITCHES, "source", "name", "dlq_name", _RETENTION, f"dlq_{_RETENTION}")
 _SOURCE = re.compile(r"terraform-aws-modules/(?:sqs/aws|terraform-aws-sqs(?:\.git)?)(?:\?|$)")
 
 
@@ -38,12 +38,19 @@ def queues_of(inputs: Mapping[str, FieldValue]) -> dict[AddressStep, dict[str, F
         key, suffix = "name_prefix", "-"
     return {
         AddressStep(f"aws_sqs_queue.{label}", "0"): {
+            **_other_inputs(inputs, label),
             "fifo_queue": switches["fifo_queue"],
             key: _ending(stated, suffix),
             _RETENTION: seconds,
         }
         for label, (stated, seconds) in queues.items()
     }
+
+
+def _other_inputs(inputs: Mapping[str, FieldValue], label: str) -> dict[str, FieldValue]:
+    """Return the remaining inputs for one queue. Most have the name of the argument that they set."""
+    own = (name for name in inputs if name not in _MODELLED and name.startswith("dlq_") == (label == "dlq"))
+    return {name.removeprefix("dlq_"): inputs[name] for name in own}
 
 
 def _ending(name: FieldValue, suffix: str) -> FieldValue:

@@ -84,6 +84,14 @@ def read_piece(
     return [*projects, *(reader.read_alone(file) for file in piece.files if real_path(file) not in tops)]
 
 
+def stacks_with(
+    file: str, access: Access, variables: Mapping[str, str], products: Products
+) -> list[list[StackInstance]]:
+    """Return the trees that contain a template, or else the template alone. May raise `Invalid` and `OSError`."""
+    reader = _Reader(Templates(access), variables, products)
+    return reader.trees_with([file]) or [[reader.top(file)]]
+
+
 def read_template(project: Project, stack: TemplateStack, access: Access) -> None:
     """Add a template that another format has built, and its nested stacks, to a project. May raise `Invalid`."""
     instances = instantiate(stack, open_source(project.file, access), Templates(access))
@@ -127,7 +135,7 @@ class _Reader:
         is_nested = real_path(file) in self._nested
         adapters = [adapter for adapter in self._products.aws.adapters if not (is_nested and _nests(adapter))]
         with self._reporting(project, ()):
-            top = self._top(file)
+            top = self.top(file)
             top.stack.used += self._nested.get(real_path(file), ())
             instances = [top] if is_nested else instantiate(top.stack, top.source, self._templates)
             _read(project, instances, adapters, self._access)
@@ -142,7 +150,7 @@ class _Reader:
         for caller in self._callers.get(project.file, ()):
             project.texts.setdefault(caller, open_source(caller, self._access).text)
 
-    def _top(self, file: str) -> StackInstance:
+    def top(self, file: str) -> StackInstance:
         """Return a template as an outermost stack, and record the files that give its parameters values."""
         source, template = self._templates.open(file)
         callers = overridden(template, file, self._access)
@@ -157,7 +165,7 @@ class _Reader:
         if not re.search(HAS_NESTED_STACK, open_source(file, self._access).text.text):
             return None
         try:
-            top = self._top(file)
+            top = self.top(file)
             instances = instantiate(top.stack, top.source, self._templates)
         except Invalid:
             return None  # `read_alone` reports it.

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 from urllib.parse import quote
 
+from momlint.formats.containers import Container
 from momlint.formats.filesystem import below
 from momlint.network.broker import Broker
 from momlint.products.builder import BrokerBuilder
@@ -146,6 +147,8 @@ class _Imports:
             fields = _common_fields(entry)
             fields["type"] = field_of(entry.get("type"))
             fields["internal"] = field_of(entry.get("internal"), "false", as_boolean)
+        elif _kind(section, entry) == "definitions.policy":
+            fields = {key: field_of(entry.get(key)) for key in ("pattern", "apply-to", "priority", "definition")}
         elif section == "bindings":
             address += (field_of(entry.get("arguments")).written,)
             name = f"{text_at(entry, 'source')} -> {name}"
@@ -232,7 +235,18 @@ def _data_location(server: Rabbit) -> tuple[str, str]:
         return "", ""
     volumes = (volume for volume in container.volumes or () if below(node.facts.data.path, volume.target) is not None)
     name = node.identity.name if node.identity else ""
+    if node.identity and container.platform == "kubernetes" and "bitnami" not in container.repository:
+        name = _name_in_pod(container)
     return name or "", next((volume.name or volume.source for volume in volumes), "")
+
+
+def _name_in_pod(container: Container) -> str:
+    """Return the node name of the official image in a pod with a stable host name, or an empty string."""
+    variables = {name: variable.value for name, variable in container.environment.items()}
+    name = variables.get("RABBITMQ_NODENAME", "rabbit")
+    if "@" not in name and "HOSTNAME" in variables and "RABBITMQ_USE_LONGNAME" not in variables:
+        name += f"@{variables['HOSTNAME']}"
+    return name if "@" in name and "$" not in name and container.has_stable_host_name else ""
 
 
 def _delete_command(section: str, entry: Table) -> list[str]:

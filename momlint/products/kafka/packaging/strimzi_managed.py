@@ -45,7 +45,7 @@ def describe(resources: Sequence[CustomResource], _brokers: Sequence[Broker]) ->
     for kafka in clusters:
         own = [pool for pool in pools if named_in(clusters, _cluster_name(pool), pool.namespace) is kafka]
         facts[id(kafka)] = _facts(kafka, own)
-        yield _cluster(kafka)
+        yield _cluster(kafka, own, facts[id(kafka)].data)
     yield from map(_pool, pools)
     for topic in resources:
         if topic.kind == "KafkaTopic":
@@ -65,8 +65,13 @@ def _uses_pools(kafka: CustomResource) -> bool:
     return _annotation(kafka, "node-pools") == "enabled" or "zookeeper" not in table_at(kafka.body, "spec")
 
 
-def _has_brokers(pool: CustomResource) -> bool:
-    return any(role.value == "broker" for _, role in walk(table_at(pool.body, "spec").get("roles")))
+def _roles(pool: CustomResource) -> frozenset[str]:
+    return frozenset(role.value for _, role in walk(table_at(pool.body, "spec").get("roles")))
+
+
+def _is_lasting(specs: Sequence[Table]) -> bool:
+    types = {value.value for spec in specs for path, value in walk(spec.get("storage")) if path[-1:] == ("type",)}
+    return types - {"jbod"} != {"ephemeral"}
 
 
 def _facts(kafka: CustomResource, pools: Sequence[CustomResource]) -> _KafkaFacts:
@@ -74,11 +79,10 @@ def _facts(kafka: CustomResource, pools: Sequence[CustomResource]) -> _KafkaFact
         return _KafkaFacts()
     specs = [table_at(kafka.body, "spec", "kafka")]
     if _uses_pools(kafka):
-        specs = [table_at(pool.body, "spec") for pool in pools if _has_brokers(pool)]
+        specs = [table_at(pool.body, "spec") for pool in pools if "broker" in _roles(pool)]
     counts = [as_integer(text_at(spec, "replicas")) for spec in specs]
     brokers = sum(int(count or 0) for count in counts) if counts and all(counts) else None
-    types = {value.value for spec in specs for path, value in walk(spec.get("storage")) if path[-1:] == ("type",)}
-    data = BrokerData(is_lasting=types - {"jbod"} != {"ephemeral"}, has_peers=brokers != 1)
+    data = BrokerData(_is_lasting(specs), has_peers=brokers != 1)
     return _KafkaFacts(
         data,
         brokers,
@@ -87,27 +91,43 @@ def _facts(kafka: CustomResource, pools: Sequence[CustomResource]) -> _KafkaFact
     )
 
 
-def _cluster(kafka: CustomResource) -> ManagedResource:
+def _cluster(kafka: CustomResource, pools: Sequence[CustomResource], data: BrokerData) -> ManagedResource:
     fields = _storage(table_at(kafka.body, "spec", "zookeeper", "storage"), "zookeeper.storage")
-    if not _uses_pools(kafka):
-        fields = _nodes(table_at(kafka.body, "spec", "kafka")) | fields
+    traits = {"broker"}
+    if _uses_pools(kafka):
+        fields["node pools"] = _names(pools, kafka)
+        if controllers := [pool for pool in pools if "controller" in _roles(pool)]:
+            fields["controller pools"] = _names(controllers, kafka)
+        # The pods of a cluster without pools have the names that a pool called `kafka` gives them.
+        traits = {"adopts-pods"} if any(pool.name.value == "kafka" for pool in pools) else set()
+    else:
+        fields = _nodes(table_at(kafka.body, "spec", "kafka")) | fields | {"node pools": ManagedField("")}
     return ManagedResource(
         resource=kafka,
         name=kafka.name.value,
         fields=fields,
-        traits=frozenset({"brokers"}),
+        data=data,
+        traits=frozenset(traits),
         skips_updates=_annotation(kafka, "pause-reconciliation") == "true",
         refused_parts={"storage": "kafka.storage", "zookeeper": "zookeeper.storage"},
     )
 
 
+def _names(pools: Sequence[CustomResource], kafka: CustomResource) -> ManagedField:
+    """Return the names of some pools as a field of their cluster. Without any, they are in other files."""
+    names = ", ".join(sorted(pool.name.value for pool in pools))
+    return field_of(kafka.name.with_value(names), None)
+
+
 def _pool(pool: CustomResource) -> ManagedResource:
+    spec = table_at(pool.body, "spec")
     return ManagedResource(
         resource=pool,
         name=pool.name.value,
-        fields=_nodes(table_at(pool.body, "spec")),
+        fields=_nodes(spec) | {"cluster": field_of(pool.name.with_value(_cluster_name(pool)))},
+        data=BrokerData(_is_lasting([spec]), has_peers=True),
         broker=_cluster_name(pool),
-        traits=frozenset({"brokers"} if _has_brokers(pool) else ()),
+        traits=_roles(pool),
         refused_parts={"storage": "storage"},
     )
 

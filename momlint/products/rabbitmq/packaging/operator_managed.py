@@ -26,6 +26,8 @@ _DEFAULTS: Final = {
     "Queue": {**_NAMED, "type": ""},
     "Exchange": {**_NAMED, "type": "direct"},
     "Binding": {"vhost": "/", "source": "", "destination": "", "destinationType": "", "routingKey": ""},
+    "Vhost": {"name": ""},
+    "SuperStream": _NAMED,
     "Policy": _NAMED,
     "Shovel": _NAMED,
     "Federation": _NAMED,
@@ -45,14 +47,14 @@ def _cluster(cluster: CustomResource) -> ManagedResource:
         "persistence.storage": spec_field(cluster, "persistence.storage", "10Gi", as_bytes),
     }
     parts = {"replicas": "replicas", "persistence": "persistence"}
-    return ManagedResource(resource=cluster, name=cluster.name.value, fields=fields, refused_parts=parts)
+    data = BrokerData(is_lasting=fields["persistence.storage"].value != "0", has_peers=fields["replicas"].value != "1")
+    return ManagedResource(resource=cluster, name=cluster.name.value, fields=fields, data=data, refused_parts=parts)
 
 
 def _data(cluster: CustomResource | None) -> BrokerData:
     if cluster is None or not cluster.is_exact:
         return BrokerData()
-    fields = _cluster(cluster).fields
-    return BrokerData(is_lasting=fields["persistence.storage"].value != "0", has_peers=fields["replicas"].value != "1")
+    return _cluster(cluster).data
 
 
 def _object(resource: CustomResource, clusters: Sequence[CustomResource]) -> ManagedResource:
@@ -66,13 +68,14 @@ def _object(resource: CustomResource, clusters: Sequence[CustomResource]) -> Man
     cluster = spec_field(resource, f"{_REFERENCE}.name").written
     secret = spec_field(resource, f"{_REFERENCE}.connectionSecret.name").written
     namespace = spec_field(resource, f"{_REFERENCE}.namespace").written or resource.namespace
+    vhost = fields["name" if resource.kind == "Vhost" else "vhost"]
     is_quorum = resource.kind == "Queue" and fields["type"].value == "quorum"
     is_transient_quorum = is_quorum and fields["durable"].value == "false"
     return ManagedResource(
         resource=resource,
         name=name,
         fields=fields,
-        broker=f"{cluster or secret} {fields['vhost'].written}",
+        broker=f"{cluster or secret} {vhost.written}",
         data=_data(named_in(clusters, cluster, namespace)),
         can_exist=name != "" and bool(cluster) != bool(secret) and not is_transient_quorum,
         is_retained=spec_field(resource, "deletionPolicy").value in ("retain", None),

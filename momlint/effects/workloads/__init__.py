@@ -1,0 +1,1 @@
+"""Compares the containers that run brokers, and the volumes that hold their data."""

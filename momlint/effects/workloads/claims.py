@@ -1,0 +1,81 @@
+"""Compares the PersistentVolumeClaims that hold brokers' data. They are read from the edited files."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from momlint.effects.documents import document_fields
+from momlint.effects.identities import matched_groups, may_be_equal
+from momlint.effects.matching import compare_pair
+from momlint.effects.records import Change, ChangeEffect, ManagedObject, ManagedObjects, Unread, location_of
+from momlint.effects.workloads.reading import Workload
+from momlint.formats.model import Project
+from momlint.products.managed import value_at
+from momlint.source.decoding import decode
+from momlint.source.value_parsing import parse_values
+from momlint.source.values import Invalid, PackagingFile, Scalar, folder_of, text_at
+
+CLAIM: Final = "PersistentVolumeClaim"
+
+
+def read_claims(contents: Mapping[str, bytes]) -> ManagedObjects:
+    """Return the claims in some files. The `broker` of a claim is its namespace."""
+    claims = ManagedObjects()
+    for file, data in contents.items():
+        if CLAIM.encode() not in data or not file.endswith((".yaml", ".yml", ".json")):
+            continue
+        try:
+            documents = parse_values(PackagingFile(file, decode(data)[0], folder_of(file)))
+        except Invalid:
+            documents = []
+        if not documents or b"{{" in data:
+            claims.unread.append(Unread(file))
+        for document in documents:
+            name, namespace = value_at(document, "metadata.name"), text_at(document, "metadata", "namespace")
+            if text_at(document, "kind") == CLAIM and isinstance(name, Scalar):
+                claim = ManagedObject(
+                    kind=CLAIM,
+                    scope=file,
+                    address=f"{CLAIM}/{name.value}",
+                    name=name.value,
+                    at=location_of(name),
+                    fields=document_fields(document, Project(file)),
+                    broker=namespace,
+                )
+                claims.objects.append(claim)
+    return claims
+
+
+def files_naming(claims: ManagedObjects, contents: Mapping[str, bytes]) -> set[str]:
+    """Return the files that may mount one of the claims."""
+    names = [claim.shown_name.encode() for claim in claims.objects]
+    return {file for file, data in contents.items() if any(name in data for name in names)}
+
+
+def claim_changes(old: ManagedObjects, new: ManagedObjects, users: Collection[Workload]) -> Iterator[Change]:
+    """Yield the effects on the claims that `users` still mount."""
+    identities = (lambda claim: (claim.scope, claim.broker, claim.name), lambda claim: claim.name)
+    for olds, news in matched_groups(old.objects, new.objects, identities):
+        for claim in olds:
+            if user := next((user.managed for user in users if _mounts(user, claim)), None):
+                held = replace(claim, contents=user.contents, deployed_by=user.deployed_by)
+                yield from _compared(held, news, may_remain=bool(new.unread))
+
+
+def _compared(claim: ManagedObject, successors: Sequence[ManagedObject], *, may_remain: bool) -> list[Change]:
+    # A document without access modes is a patch, or Kubernetes has refused it.
+    is_whole = "spec.accessModes" in claim.fields
+    if len(successors) == 1 and may_be_equal(claim.broker, successors[0].broker):
+        return compare_pair(claim, replace(successors[0], traits=frozenset({"updated"} if is_whole else ())))
+    is_removed = is_whole and not (successors or may_remain)
+    return [Change(ChangeEffect.REMOVED if is_removed else ChangeEffect.UNCHECKED, claim)]
+
+
+def _mounts(user: Workload, claim: ManagedObject) -> bool:
+    """Return whether a broker names a claim that is declared in or beside its own folder."""
+    parent = folder_of(folder_of(user.managed.at.file))
+    is_near = not os.path.relpath(claim.at.file, parent).startswith(os.pardir)
+    return is_near and user.claim == claim.name and may_be_equal(user.namespace, claim.broker)

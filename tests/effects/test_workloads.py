@@ -1,0 +1,119 @@
+"""Edits of a broker's container and volumes. The names of volumes and claims follow the manuals of both platforms."""
+
+from pathlib import Path
+
+import pytest
+
+from momlint.report.closing import proof_lines
+from tests.effects.histories import check_change, effects_in, files_in
+from tests.effects.revisions import COMPOSE, importing, queue_entry, resource
+
+pytestmark = pytest.mark.slow
+
+BIKES = files_in(Path(__file__).parents[1] / "journeys/bikes")
+MANIFEST = Path("deploy/k8s/rabbitmq.yaml")
+RENAMED = BIKES[MANIFEST].replace("name: rabbitmq\nspec:\n  serviceName", "name: broker\nspec:\n  serviceName")
+
+
+@pytest.fixture(autouse=True)
+def _in_folder(tmp_path, monkeypatch):
+    (tmp_path / "mill").mkdir()
+    monkeypatch.chdir(tmp_path / "mill")
+
+
+def test_a_renamed_stateful_set_names_the_queues_that_it_leaves():
+    (finding,) = check_change(BIKES, {MANIFEST: RENAMED, "topology.yaml": None}).findings
+    assert (finding.code, finding.severity) == ("MOM843", "warning")
+    assert RENAMED.splitlines()[finding.span.start.line - 1] == "  name: broker"
+    assert "`data-broker-0/mnesia`" in finding.message
+    assert "`mailer.receipts`" in finding.message
+
+
+def test_a_renamed_claim_template_is_refused():
+    report = check_change(BIKES, {MANIFEST: BIKES[MANIFEST].replace("name: data", "name: store")})
+    assert effects_in(report) == ["MOM842 error"]
+
+
+def test_discard_accepts_the_loss_of_a_broker():
+    edits = {MANIFEST: RENAMED, "topology.yaml": "momlint: 1\nchanges:\n  discard: [rabbitmq]\n"}
+    assert check_change(BIKES, edits).findings == []
+
+
+def service(added):
+    return COMPOSE.replace("    hostname:", f"    {added}\n    hostname:")
+
+
+COMPOSE_EDITS = {
+    "volume": (COMPOSE.replace("data:", "store:"), "MOM843 warning"),
+    "volume under its old name": (COMPOSE.replace("data:", "store:").replace("{}", "{name: mill_data}"), ""),
+    "external volume": (COMPOSE.replace("{}", "{external: true}"), "MOM843 warning"),
+    "volume driver": (COMPOSE.replace("{}", "{driver: nfs}"), "MOM848 note"),
+    "no volume": (COMPOSE.replace("    - data:/var/lib/rabbitmq\n", ""), "MOM843 warning"),
+    "mount point": (COMPOSE.replace("/var/lib/rabbitmq", "/var/lib/rabbitmq/mnesia"), "MOM843 warning"),
+    "no host name": (COMPOSE.replace("    hostname: loom\n", ""), "MOM843 warning"),
+    "project name": (f"name: shed\n{COMPOSE}", "MOM843 warning"),
+    "stated project name": (f"name: mill\n{COMPOSE}", ""),
+    "service name": (COMPOSE.replace("  loom:", "  frame:"), ""),
+    "patch release": (COMPOSE.replace("4.2", "4.2.5"), ""),
+    "older release": (COMPOSE.replace("4.2", "3.13"), "MOM848 note"),
+    "unknown image": (COMPOSE.replace("rabbitmq:4.2-management", "acme/bus"), "MOM848 note"),
+    "restart policy": (service("restart: always"), ""),
+}
+
+
+@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize(("compose", "effect"), COMPOSE_EDITS.values(), ids=COMPOSE_EDITS)
+def test_an_edit_of_a_compose_file(compose, effect):
+    report = check_change(importing(queues=[queue_entry("warp")]), {"compose.yaml": compose})
+    assert {*effects_in(report)} == {effect} - {""}
+
+
+def test_the_verdict_counts_the_edits():
+    edits = importing(service("restart: always"), settings="# A comment\nconsumer_timeout = 9000\n")
+    report = check_change(importing(), edits)
+    assert [(found.code, found.file, found.span.start.line) for found in report.findings] == [
+        ("MOM848", "rabbitmq.conf", 3)
+    ]
+    assert "  Judged 1 of 2 edits to brokers and stores; 1 not compared (MOM848)." in proof_lines(report, 0)
+
+
+def claim(name="store", size="8Gi", **spec):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}, **spec}
+    return {"claim.yaml": resource("v1", "PersistentVolumeClaim", name, spec)}
+
+
+def deployment(name="bus", claim_name="store", label="bus", replicas=1):
+    mounts = [{"name": "data", "mountPath": "/data"}]
+    pod = {
+        "containers": [{"name": "nats", "image": "nats:2.10", "args": ["-js", "-sd", "/data"], "volumeMounts": mounts}],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim_name}}],
+    }
+    template = {"metadata": {"labels": {"app": label}}, "spec": pod}
+    spec = {"replicas": replicas, "selector": {"matchLabels": {"app": label}}, "template": template}
+    return {"bus.yaml": resource("apps/v1", "Deployment", name, spec)}
+
+
+CLAIM_EDITS = {
+    "workload name": (deployment("hub"), ""),
+    "selector": (deployment(label="hub"), "MOM842 error"),
+    "namespace": ({"bus.yaml": deployment()["bus.yaml"].replace("works", "shop")}, "MOM843 warning"),
+    "no replicas": (deployment(replicas=0), "MOM848 note"),
+    "removed workload": ({"bus.yaml": None}, "MOM844 warning"),
+    "claim name": (deployment(claim_name="disk") | claim("disk"), "MOM843 warning"),
+    "removed claim": ({"claim.yaml": None}, "MOM844 warning"),
+    "moved claim": ({"claim.yaml": None, "disk.yaml": claim()["claim.yaml"]}, ""),
+    "smaller claim": (claim(size="1Gi"), "MOM842 error"),
+    "equal claim": (claim(size="8192Mi"), ""),
+    "larger claim": (claim(size="9Gi"), "MOM848 note"),
+    "access mode": (claim(accessModes=["ReadWriteMany"]), "MOM842 error"),
+}
+
+
+@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize(("edits", "effect"), CLAIM_EDITS.values(), ids=CLAIM_EDITS)
+def test_an_edit_of_a_deployment_or_its_claim(edits, effect):
+    assert ", ".join(effects_in(check_change(deployment() | claim(), edits))) == effect
+
+
+def test_the_claim_of_another_workload_is_no_broker_storage():
+    assert effects_in(check_change(deployment() | claim("db"), claim("db", "1Gi"))) == []
