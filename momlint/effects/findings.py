@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
@@ -10,9 +11,9 @@ from momlint.base.old_files import old_name
 from momlint.base.phrasing import phrase
 from momlint.effects.addresses import steps_of
 from momlint.effects.mentions import Mention, added_entries
-from momlint.effects.records import Change, ChangeEffect, FieldValue, Location, Persistence
+from momlint.effects.records import Change, ChangeEffect, FieldValue, Location, NamedObject, Persistence
 from momlint.effects.table import DeployingTool, kinds
-from momlint.effects.wording import describe, remedy
+from momlint.effects.wording import SECRET_FIELD, describe, remedy
 from momlint.findings import Problem, Related, Severity
 
 __all__ = ["CODES", "count_judged", "describe", "locate", "needs_uses", "not_compared", "problems_of"]
@@ -64,16 +65,21 @@ def problems_of(
 
 
 def _reported(changes: Iterable[Change]) -> Iterator[Change]:
-    """Yield the changes that have a finding. Each unknown value has its own."""
+    """Yield the changes that have a finding. Each unknown value has its own, and objects share other notes."""
+    unlisted: dict[Hashable, list[Change]] = defaultdict(list)
     for change in changes:
         if change.effect is ChangeEffect.UNCHECKED and change.edits:
             unknown = [edit for edit in change.edits if edit.needs_value]
             maps = tuple(f"{edit.field}." for edit in unknown)
             yield from (replace(change, edits=(edit,)) for edit in unknown if not edit.field.startswith(maps))
             if others := tuple(edit for edit in change.edits if not edit.needs_value):
-                yield replace(change, edits=others)
+                rest = replace(change, edits=others)
+                unlisted[locate(rest), *(edit.field for edit in others)].append(rest)
         elif change.effect is not ChangeEffect.HARMLESS:
             yield change
+    for alike in unlisted.values():
+        sharers = {NamedObject(kinds()[change.old.kind].noun, change.old.shown_name) for change in alike}
+        yield replace(alike[0], sharers=tuple(sorted(sharers)))
 
 
 def count_judged(changes: Iterable[Change]) -> int:
@@ -108,6 +114,8 @@ def _locations(change: Change) -> tuple[Location, Location | None]:
         return old.called_at or old.at, None
     if change.edits:
         edit = change.edits[0]
+        if change.effect is ChangeEffect.UNCHECKED and not edit.needs_value and SECRET_FIELD.search(edit.field):
+            return old.at, new.at  # The text that supplies a secret may not look like one, and so escape masking.
         return _edited(edit.old, edit.new) or old.at, _edited(edit.new, edit.old) or new.at
     if change.is_between_scopes or steps_of(old.address)[:1] != steps_of(new.address)[:1]:
         return old.called_at or old.at, new.called_at or new.at

@@ -247,6 +247,8 @@ class Change:
     is_address_reused: bool = False
     #: The objects that go with it.
     dependants: tuple[NamedObject, ...] = ()
+    #: All objects that have these edits at the same place, if one note stands for them.
+    sharers: tuple[NamedObject, ...] = ()
 
     @property
     def persistence(self) -> Persistence:

@@ -13,8 +13,8 @@ from momlint.effects.edits import edits_by_effect
 from momlint.effects.records import Change, ChangeEffect, FieldEdit, FieldValue, NamedObject, Persistence
 from momlint.effects.table import DeployingTool, kinds
 
-#: A field whose values no message shows.
-_SECRET_FIELD = re.compile(r"(?i)pass|secret|token|credential|api.?key|\bur[il]\b")
+#: A field whose values no finding shows.
+SECRET_FIELD = re.compile(r"(?i)pass|secret|token|credential|cookie|api.?key|\bur[il]\b")
 #: The data of a finding lists the other fields too.
 _FIELDS_NAMED = 10
 _CASCADE_REMEDIES = {
@@ -98,6 +98,8 @@ def _unchecked(change: Change, subject: str) -> str:
         return phrase("change-unread", subject=subject)
     if change.edits[0].needs_value:
         return phrase("change-unknown-value", subject=subject, field=change.edits[0].field)
+    if len(change.sharers) > 1:
+        subject = _listed(change.sharers)
     fields = listed([edit.field for edit in change.edits], _FIELDS_NAMED)
     return phrase("change-unlisted-fields", subject=subject, fields=fields)
 
@@ -118,7 +120,7 @@ def _cause(change: Change) -> str:
 
 
 def _edit(edit: FieldEdit) -> str:
-    if _SECRET_FIELD.search(edit.field):
+    if SECRET_FIELD.search(edit.field):
         return phrase("change-of-secret", field=edit.field)
     if edit.old.value == "":
         return phrase("change-sets-field", field=edit.field, new=_value(edit.new))

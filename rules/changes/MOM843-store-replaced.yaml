@@ -9,7 +9,8 @@ verdict:
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
   A broker cannot rename a store, so Terraform deletes the old one with its messages. An operator deletes a store when
-  its resource is pruned, even if a resource with another name now declares it. Only `check --base` runs this rule.
+  its resource is pruned, even if a resource with another name now declares it. RabbitMQ deletes the bindings of a deleted
+  exchange or queue. A broker with a renamed volume, StatefulSet or node pool starts empty. Only `check --base` runs this rule.
 remedy: >-
   Keep the old store until it is drained. Before you rename a Kubernetes resource, apply the setting that retains its
   store. If the messages may be lost, add the old name to `changes.discard` in a topology file.

@@ -9,7 +9,8 @@ verdict:
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
   Removing a resource deletes its topic, queue or stream with its messages. That is usually deliberate. The finding is
-  an error if a client or a requirement still names the store. Only `check --base` runs this rule.
+  an error if a client or a requirement still names the store. The removal of a broker or its claim is a warning,
+  except in Compose. Only `check --base` runs this rule.
 remedy: >-
   Remove the uses of the store first. To keep the store, use a `removed` block with `destroy = false`, or the setting
   of its operator that retains it.

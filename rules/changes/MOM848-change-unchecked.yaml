@@ -8,10 +8,11 @@ verdict:
   fault: unchecked change
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
-  An expression has changed, and the repository does not determine its value. The edit may therefore replace a store
-  or be refused. The same holds for an object that unread input may still declare. Only `check --base` runs this rule.
+  A field of a broker, its storage or a store has changed. Either momlint has no rule for that field, or the repository
+  does not determine its value. The edit may therefore lose data or be refused.
+  The same holds for an object that unread input may still declare. Only `check --base` runs this rule.
 remedy: >-
-  Supply the value with `--var`, or review what the deploying tool plans.
+  Supply an unknown value with `--var`. Otherwise consult the product's manual, or what the deploying tool plans.
 mend: >-
   No automatic fix: the files do not show what the running system holds.
 base: |

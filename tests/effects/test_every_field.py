@@ -59,6 +59,10 @@ def fields_in(name, text):
                 yield from scalars_in(node)
     elif name.suffix == ".conf":
         yield from (match.span(1) for match in re.finditer(r"(?m)^[\w.]+[ =]+(.+)", text))
+    elif name.suffix == ".j2":
+        yield from (match.span(1) for match in re.finditer(r"(?m)^\w+ ([^{\n]+)$", text))
+    elif name.suffix == ".sh":
+        yield from (match.span(1) for match in re.finditer(r"--(?:partitions|replication-factor) (\d+)", text))
     elif name.suffix == ".tf":
         for block in re.finditer(r'(?ms)^resource "aws_sqs_queue" .*?^}', text):
             yield from (match.span(1) for match in re.compile(r'= ("[^"]+"|\d+)').finditer(text, *block.span()))

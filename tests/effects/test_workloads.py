@@ -117,3 +117,12 @@ def test_an_edit_of_a_deployment_or_its_claim(edits, effect):
 
 def test_the_claim_of_another_workload_is_no_broker_storage():
     assert effects_in(check_change(deployment() | claim("db"), claim("db", "1Gi"))) == []
+
+
+def test_a_note_does_not_quote_the_supplier_of_a_password():
+    module = (
+        'locals { word = "first" }\n\n\nresource "aws_mq_broker" "bus" {\n  broker_name = "bus"\n'
+        '  engine_type = "RabbitMQ"\n  user {\n    username = "app"\n    password = local.word\n  }\n}\n'
+    )
+    (note,) = (found for found in check_change(module, module.replace("first", "second")).findings if found.related)
+    assert (note.span.start.line, note.related[0].span.start.line) == (4, 4)

@@ -77,6 +77,8 @@ def _edited(before: Workload, after: Workload) -> list[Change]:
         traits.add("updated")
     if old.persistence in (Persistence.KEPT, Persistence.UNKNOWN):
         traits.add("keeps-data")
+    if new.kind == "workload" and is_renamed and old.at.file != new.at.file and old.persistence is Persistence.KEPT:
+        old = replace(old, persistence=Persistence.UNKNOWN)  # Only its path may have given a release its name.
     if is_moved:
         old_fields["namespace"] = FieldValue(before.namespace, old.at)
         new_fields["namespace"] = FieldValue(after.namespace, new.at)
@@ -90,7 +92,7 @@ def _edited(before: Workload, after: Workload) -> list[Change]:
             new_fields.setdefault(field, FieldValue("" if new.persistence is Persistence.LOST else None))
     folders = {fields.get(DATA_FOLDER, FieldValue(None)).value for fields in (old_fields, new_fields)}
     # A node finds no data in another folder, whatever its name.
-    ignored = frozenset({NODE_NAME} if len(folders - {None}) > 1 else ())
+    ignored = frozenset({NODE_NAME, "address"} if len(folders - {None}) > 1 else ())
     new = replace(new, fields=new_fields, traits=frozenset(traits), ignored_fields=ignored)
     changes = compare_pair(replace(old, kind=new.kind, address=new.address, fields=old_fields), new)
     return [replace(change, old=replace(change.old, address=old.address)) for change in changes]

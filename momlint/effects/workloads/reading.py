@@ -13,10 +13,12 @@ from momlint.effects.identities import scope_in
 from momlint.effects.records import FieldValue, Location, ManagedObject, NamedObject, Persistence, persistence_of
 from momlint.effects.table import kinds
 from momlint.effects.workloads.volumes import claim_of, storage_fields
+from momlint.formats.guards import digest
 from momlint.formats.model import Project, Service, ServiceDefinition
+from momlint.formats.terraform import MODULE_SUFFIXES
 from momlint.inputs.model import real_place
 from momlint.network.broker import Broker
-from momlint.products.managed import BrokerImports
+from momlint.products.managed import BrokerImports, field_of
 from momlint.source.stores import Cluster, ClusterMember
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import text_at
@@ -136,7 +138,21 @@ def _fields(runner: _Runner) -> dict[str, FieldValue]:
         fields[NODE_NAME] = _node_name(runner, runner.imports.data_location[0], fields)
     if service is not None and service.definition is not None and not service.definition.is_exact:
         fields = {name: replace(value, value=None) for name, value in fields.items()}
-    return fields | _file_fields(runner)
+    return fields | _file_fields(runner) | _call_fields(runner)
+
+
+def _call_fields(runner: _Runner) -> dict[str, FieldValue]:
+    """Return a field for each object that commands set up. Resources and imports are objects of their own."""
+    resources = {resource.name.source.file for resource in runner.project.custom_resources}
+    fields: dict[str, FieldValue] = {}
+    for request in runner.service.container.requests if runner.service else ():
+        file, path = request.at.source.file, "/".join(segment.value for segment in request.path)
+        if file not in resources and not file.endswith(MODULE_SUFFIXES) and not path.startswith("definitions"):
+            name = f"set-up of {path}"
+            earlier = fields.get(name, FieldValue("")).value
+            content = digest(f"{earlier} {request.method} {field_of(request.body).written}")
+            fields[name] = FieldValue(content, location_in(runner.project, request.at))
+    return fields
 
 
 def _node_name(runner: _Runner, name: str, fields: Mapping[str, FieldValue]) -> FieldValue:
@@ -179,9 +195,7 @@ def _file_fields(runner: _Runner) -> dict[str, FieldValue]:
     if service is not None and service.definition is not None:
         covered.update(project.texts)
     elif (main := _name(runner)[1].file) in project.texts:
-        texts = {file: text for file, text in texts.items() if file not in project.origins} | {
-            main: project.texts[main]
-        }
+        texts[main] = project.texts[main]
     fields: dict[str, FieldValue] = {}
     for file, text in texts.items():
         if file not in covered:

@@ -70,7 +70,11 @@ def _storage(service: Service, volume: Volume, project: Project) -> _Storage:
         return _compose_storage(definition, volume, project)
     if definition is not None and _items(_pod_spec(definition), "containers"):
         return _pod_storage(definition, volume)
-    return _Storage(volume.name, (volume.at,))
+    if service.container.platform == "kubernetes" and volume.name and not volume.source:
+        # A chart or an operator gives each pod a claim.
+        pod = service.container.member_names[0]
+        return _Storage(f"{volume.name}-{pod}", (volume.at, definition.name if definition else None))
+    return _Storage(volume.source.rpartition(" ")[2] or volume.name, (volume.at,))
 
 
 def _compose_storage(definition: ServiceDefinition, volume: Volume, project: Project) -> _Storage:
