@@ -190,6 +190,12 @@ ON_A_REQUIRED_ROUTE = {
         "  till: {image: till, environment: {KAFKA_BROKERS: 'kafka:9092', KAFKA_TRANSACTIONAL_ID: till}}\n",
     }
     | topology("orders: {publishers: [{client: till}], subscribers: [kafka]}"),
+    "MOM849": {
+        "compose.yaml": "services:\n  hub: {image: 'nats:2.10', scale: 2}\n"
+        "  till: {image: till, environment: {NATS_URL: 'nats://hub:4222'}}\n"
+        "  ledger: {image: ledger, environment: {NATS_URL: 'nats://hub:4222'}}\n",
+    }
+    | topology("orders: {publishers: [till], subscribers: [ledger]}"),
     "MOM808": REFUSED["anonymous"][1],
     "MOM809": _edge_with(bridge("hub:1883", more=_SAME_ID)) | {"twin.conf": OPEN + bridge("hub:1883", "u/#", _SAME_ID)},
     "MOM810": nats_servers(
