@@ -30,6 +30,8 @@ def setting_cue(keys: Sequence[str]) -> Cue | None:
     key = read_key(".".join(keys))
     if key.direction:
         return Cue("", key.direction, key.protocol or "")
+    if any(words in " ".join(key.words) for words in word_lists()["own_state"]):
+        return None
     levels = [*filter(None, map(_words, ".".join(keys).split(".")))]
     words = [word for level in levels[-2:] for word in level]
     if not _has(words, *_NOUNS) or _is_other(words):

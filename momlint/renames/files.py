@@ -22,7 +22,7 @@ def word_lists() -> Mapping[str, frozenset[str]]:
 def suffix_of(file: str) -> str:
     """Return the suffix that shows a file's syntax. That of ``.env.prod`` is ``.env``."""
     name = posixpath.basename(file)
-    return ".env" if name.startswith(".env") else posixpath.splitext(name)[1]
+    return ".env" if name.startswith(".env") else posixpath.splitext(name)[1].lower()
 
 
 def is_settings(file: str) -> bool:

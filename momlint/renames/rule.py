@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Collection, Iterator, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from momlint.base.environments import are_apart, environments_in
@@ -124,13 +126,19 @@ def _rename(
     with_old = [mention for mention in with_old if not _is_overridden(mention, nearby)]
     own = [mention for mention in with_old if mention.service.is_same(edited.service)]
     others = [mention for mention in with_old if mention not in own]
+    others = [mention for mention in others if not (_may_supply(edited, mention) or _may_supply(mention, edited))]
     if edited.cue.direction:
         others = [mention for mention in others if mention.cue.direction != edited.cue.direction]
     if not (others or old_bindings):
         return None
-    kept = max(others or old_bindings, key=lambda mention: (_is_shown_route(edited, mention), mention.cue.direction))
+    kept = max(others or old_bindings, key=partial(_evidence, edited))
     is_partial = any(mention.is_shown or not edited.is_shown for mention in own)
     return OneSidedRename(old_name, edited, kept, is_binding=not others, is_partial=is_partial)
+
+
+def _evidence(edited: NameMention, kept: NameMention) -> tuple[bool, ...]:
+    """Rank a mention by how well it shows the other side."""
+    return _is_shown_route(edited, kept), bool(kept.cue.direction), kept.is_shown, not _is_shared(kept)
 
 
 def _is_shown_route(edited: NameMention, kept: NameMention) -> bool:
@@ -148,6 +156,16 @@ def _is_overridden(default: NameMention, nearby: Sequence[NameMention]) -> bool:
             if is_shared or service.is_same(default.service):
                 return True
     return False
+
+
+def _may_supply(shared: NameMention, default: NameMention) -> bool:
+    """Return whether a setting of no service, such as a chart's value, may take the place of a service's own."""
+    return _is_shared(shared) and not _is_shared(default) and bool(default.overridden_by) and not default.is_shown
+
+
+def _is_shared(mention: NameMention) -> bool:
+    service, is_values = mention.service, posixpath.basename(mention.file).startswith("values")
+    return is_settings(mention.file) and not service.workloads and (service.folder in ("", ".") or is_values)
 
 
 def _may_meet(first: NameMention, second: NameMention, deployed: DeployedNames) -> bool:

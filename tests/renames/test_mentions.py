@@ -61,6 +61,7 @@ def test_a_mention_and_its_place(file, text):
         ("a.py", 'publish(topic, content_type="text/plain")'),
         ("a.py", 'QUEUE_API_KEY = "hunter"\nqueue.login("shop", "hunter")'),
         ("a.py", 'queue = QueueClient("bus:5672", user, "hunter")'),
+        (".env", "CONNECT_OFFSET_STORAGE_TOPIC=connect-offsets"),
         (".env", "NATS_QUEUE_GROUP=billing\nTOPIC_PREFIX=shop\nQUEUE_SIZE=10"),
         ("a.yaml", "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nspec:\n  topicName: orders"),
         ("a.yaml", "topic: {{ .Values.stage }}-orders\nqueue: orders.{id}"),

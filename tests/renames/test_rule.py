@@ -78,6 +78,11 @@ def test_a_shared_definition_overrides_the_defaults():
     assert renames(check_change(files, {".env": "SUBJECT=sales\n"})) == []
 
 
+def test_a_charts_value_may_replace_the_settings_in_an_image():
+    files = {"chart/Chart.yaml": "", "chart/values.yaml": "topic: aa", "billing/config.json": '{"topic": "aa"}'}
+    assert renames(check_change(FILES | files, {"chart/values.yaml": "topic: bb"})) == []
+
+
 def test_another_environment_neither_keeps_nor_takes_a_name():
     files = {"shop/prod.env": "TOPIC=aa", "billing/prod.env": "TOPIC=aa", "billing/dev.env": "TOPIC=bb"}
     report = check_change(FILES | files, {"shop/prod.env": "TOPIC=bb"})
