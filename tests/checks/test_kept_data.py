@@ -72,6 +72,7 @@ def test_kafka_needs_both_folders_of_zookeeper(image, folders, lost):
     [
         (CONFLUENT, ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"], {}),
         ("zookeeper:3.9", ["/data"], {"ZOO_DATA_LOG_DIR": "/data/log"}),
+        (CONFLUENT, ["/var/lib/zookeeper/data/version-2", "/var/lib/zookeeper/log/version-2"], {}),
         ("zookeeper:3.9", ["/conf"], {}),
         ("bitnami/zookeeper:3.9", ["/bitnami"], {}),
         ("acme/zookeeper:1", [], {}),

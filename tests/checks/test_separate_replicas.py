@@ -139,3 +139,18 @@ def test_the_name_of_a_compose_service_leads_to_any_replica(product):
     }
     write({"compose.yaml": dump({"services": services})})
     assert [line_of(finding) for finding in findings()] == ["scale: 2"]
+
+
+@pytest.mark.parametrize(("discovery", "count"), [("", 1), ("QUERY", 0)])
+def test_routers_need_a_mesh(discovery, count):
+    config = "router {\n  mode: interior\n}\nlistener {\n  port: 5672\n}\n"
+    variables = {"QDROUTERD_CONF": config, "QDROUTERD_AUTO_MESH_DISCOVERY": discovery}
+    deploy("activemq", clients=0, image="quay.io/interconnectedcloud/qdrouterd:1.19.0", env=variables)
+    assert len(findings()) == count
+
+
+@pytest.mark.parametrize(("clients", "severities"), [(1, []), (2, ["warning"])])
+def test_bridged_replicas_may_only_collect_messages(clients, severities):
+    config = "listener 1883\nallow_anonymous true\nconnection up\naddress hub.example.com\ntopic # out\n"
+    deploy("mosquitto", clients=clients, args=[], file=("/mosquitto/config/mosquitto.conf", config))
+    assert [finding.severity for finding in findings()] == severities

@@ -218,3 +218,11 @@ def test_a_sidecar_sets_up_rabbitmq(prefix, expected):
     broker = {"name": "r", "image": "rabbitmq:4-management", "environment": [plugins]}
     write(task("bus", broker, sidecar, networkMode="awsvpc"))
     assert verdict(check()).startswith(expected)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("peer", "expected"), [("", 1), ("seed.bus.local:6222", 0)])
+def test_a_load_balancer_spreads_clients_over_tasks_without_routes(peer, expected):
+    service = f"desired_count = 3\n{REGISTRY}\n{BALANCER.replace('6222', '4222')}"
+    write({"main.tf": NETWORK + terraform("b", nats(peer), service=service)})
+    assert codes(check()).count("MOM849 warning") == expected

@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
 
 BUS = kafka() + pool()
 NO_OPERATORS = secured(more={"entityOperator": None})
-ZOOKEEPER = {"zookeeper": {"replicas": 3, "storage": {"type": "ephemeral"}}}
+ZOOKEEPER = {"zookeeper": {"replicas": 3, "storage": {"type": "persistent-claim", "size": "1Gi"}}}
 HOSTS = {"bootstrap": {"host": "bus.example"}}
 
 

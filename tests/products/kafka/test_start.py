@@ -252,7 +252,7 @@ def test_a_route_inside_a_broker_needs_its_start():
 
 @pytest.mark.slow
 def test_replicas_with_one_id():
-    kubernetes({"bus": server()}, replicas=3)
+    kubernetes({"bus": server({VOTERS: "1@bus:9093"})}, replicas=3)
     assert_fault("node-id-repeated", "NODE_ID")
 
 

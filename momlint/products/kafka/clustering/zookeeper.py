@@ -20,7 +20,8 @@ class _Folder(NamedTuple):
 
 class _Image(NamedTuple):
     port_variable: str = ""
-    #: The folders of the snapshots and of the transaction log. ZooKeeper needs both. It is empty if they are unknown.
+    #: The folders of the snapshots and of the transaction log. It is empty if they are unknown.
+    #: ZooKeeper 3.8.4 exits without the snapshots. Without the log, it loses all changes since the last snapshot.
     folders: tuple[_Folder, ...] = ()
     #: Whether the image declares each default folder as a ``VOLUME``.
     has_volumes: bool = True
@@ -64,8 +65,9 @@ def volatile_server(container: Container) -> Coordinator | None:
         return None
     setting = StoreSetting((container.service.file, container.service.span), _ADVICE, _MIGRATION)
     layout = FolderLayout(image_volumes=[folder.default for folder in image.folders] if image.has_volumes else ())
-    folders = (data_folder(container, path, setting, layout) for path in _paths(container, image))
-    lost = tuple(dict.fromkeys(folder.path for folder in folders if folder.is_lasting is False))
+    # ZooKeeper writes only to the subfolder `version-2`, so a volume there is enough.
+    folders = {path: data_folder(container, f"{path}/version-2", setting, layout) for path in _paths(container, image)}
+    lost = tuple(path for path, folder in folders.items() if folder.is_lasting is False)
     if not lost:
         return None
     servers = container.environment.get("ZOO_SERVERS") or container.environment.get("ZOOKEEPER_SERVERS")
