@@ -112,8 +112,7 @@ def _resource_changes(
         if not can_exist(before.facts):
             continue
         if len(successors) > 1:
-            if all(_body(before) != _body(successor) for successor in successors):
-                changes.append(Change(ChangeEffect.UNCHECKED, managed))
+            changes += _ambiguous_changes(before, successors)
         elif successors and not (has_overlay and _is_unlisted(managed, successors[0].managed)):
             changes += _edit_changes(before, successors[0], state)
             if _may_share_address(before, successors[0]):
@@ -123,6 +122,16 @@ def _resource_changes(
         elif kinds()[managed.kind].is_store:
             changes.append(with_persistence(Change(ChangeEffect.UNCHECKED, managed)))
     return with_dependants(_with_whole_clusters(changes, old), kept)
+
+
+def _ambiguous_changes(before: DeployedResource, successors: Sequence[DeployedResource]) -> list[Change]:
+    """Return what is certain about a resource, whichever of several continues it."""
+    namesakes = [successor for successor in successors if _may_share_address(before, successor)]
+    if not namesakes and kinds()[before.managed.kind].is_broker:
+        return _compared(before.managed, None)
+    if any(_body(before) == _body(successor) for successor in namesakes):
+        return []
+    return [Change(ChangeEffect.UNCHECKED, before.managed)]
 
 
 def _body(entry: DeployedResource) -> dict[str, str]:

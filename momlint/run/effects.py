@@ -213,7 +213,8 @@ class ChangeEffects:
         contents = _contents(self._edited, workspace)
         compared = compare_deployed(old, new, contents)
         self.state = compared.state
-        return [*compared.changes, *claim_changes(old_claims, read_claims(contents), new.workloads.values())]
+        claims = claim_changes(old_claims, read_claims(contents), old.workloads.values(), new.workloads.values())
+        return [*compared.changes, *claims]
 
 
 def _contents(files: Iterable[str], workspace: Workspace) -> dict[str, bytes]:

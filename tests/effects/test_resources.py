@@ -57,6 +57,8 @@ def chart(partitions):
 
 RENAMED = topic("new", topicName="orders")
 BROKERS = pool("1Ti", roles=["broker"])
+TWO_POOLS = BROKERS + BROKERS[BROKERS.rindex("---") :].replace("nodes", "more-nodes")
+BOUND = queue() + exchange() + binding("a")
 CRUISING = kafka(cruiseControl={})
 CASES = {
     "fewer partitions": (topic(), topic(partitions=3), "refused"),
@@ -97,6 +99,12 @@ CASES = {
     "more brokers": (BROKERS, pool("1Ti", replicas=5, roles=["broker"]), ""),
     "removed volume": (pool("1Ti", "1Ti"), pool("1Ti"), "replaced"),
     "pool name": (BROKERS, BROKERS.replace("nodes", "data"), "replaced"),
+    "names of two pools": (TWO_POOLS, TWO_POOLS.replace("nodes", "data"), "removed removed"),
+    "exchange of another environment": (
+        {"dev/all.yaml": BOUND, "prod/all.yaml": BOUND},
+        {"dev/all.yaml": queue(), "prod/all.yaml": BOUND},
+        "",
+    ),
     "controller pool name": (pool("1Ti"), pool("1Ti").replace("nodes", "data"), "unsupported replaced"),
     "first pool under another name": (kafka(), BROKERS, "replaced unchecked"),
     "first pool that adopts the pods": (kafka(), BROKERS.replace("nodes", "kafka"), "unchecked"),
@@ -105,7 +113,7 @@ CASES = {
     "unlisted topic setting": (topic(), topic(config={"remote.storage.enable": True}), "unchecked"),
     "RabbitMQ cluster name": (cluster(), cluster().replace("pottery", "studio"), "replaced"),
     "address of a bound queue": (queue() + binding("a"), queue("new") + binding("a"), "cascaded pruned"),
-    "removed exchange and binding": (queue() + exchange() + binding("a"), queue(), ""),
+    "removed exchange and binding": (BOUND, queue(), ""),
     "removed virtual host": (member("Vhost", "v", name="v") + queue(vhost="v"), queue(vhost="v"), "cascaded removed"),
     "fewer nodes": (cluster(replicas=5), cluster(), "refused"),
     "no nodes": (cluster(), cluster(replicas=0), ""),

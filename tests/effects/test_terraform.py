@@ -128,6 +128,8 @@ EDITS = {
     "its inputs": (call("m", 'name = "q"\ncreate_dlq = true', SQS), call("m", 'name = "r"', SQS), "replaced removed"),
     "stream storage": (stream(), stream('storage = "memory"'), "recreated"),
     "work queue": (stream(), stream('retention = "workqueue"'), "refused"),
+    "mirror": (stream(), stream('mirror { name = "OTHER" }'), "recreated"),
+    "lifted denial": (stream("deny_purge = true"), stream(), "refused"),
     "interest": (stream(), stream('retention = "interest"'), "unchecked"),
 }
 

@@ -119,6 +119,18 @@ def test_the_claim_of_another_workload_is_no_broker_storage():
     assert effects_in(check_change(deployment() | claim("db"), claim("db", "1Gi"))) == []
 
 
+def test_a_first_overlay_may_be_another_environment():
+    base = {"base/bus.yaml": deployment()["bus.yaml"], "base/kustomization.yaml": "resources: [bus.yaml]\n"}
+    overlay = {"test/kustomization.yaml": "resources: [../base]\ncommonLabels: {stage: test}\n"}
+    assert effects_in(check_change(base, overlay)) == ["MOM848 note"]
+
+
+def test_a_common_label_changes_the_selector():
+    base = deployment() | {"kustomization.yaml": "resources: [bus.yaml]\n"}
+    labelled = {"kustomization.yaml": "resources: [bus.yaml]\ncommonLabels: {stage: test}\n"}
+    assert effects_in(check_change(base, labelled)) == ["MOM842 error"]
+
+
 def test_a_note_does_not_quote_the_supplier_of_a_password():
     module = (
         'locals { word = "first" }\n\n\nresource "aws_mq_broker" "bus" {\n  broker_name = "bus"\n'

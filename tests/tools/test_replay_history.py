@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from tests.effects.histories import topic
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import mosquitto
 
@@ -59,3 +60,11 @@ def test_a_range_without_commits_is_refused(tmp_path, arguments, message):
     result = replay(tmp_path, *arguments)
     assert result.returncode == 2
     assert message in result.stderr.splitlines()[-1]
+
+
+@pytest.mark.slow
+def test_base_compares_each_commit_with_the_one_before(tmp_path):
+    git(tmp_path, "init", "--quiet")
+    _, shrunk, grown = (commit(tmp_path, {"main.tf": topic(partitions=count)}) for count in (6, 3, 4))
+    rows = [line.split("\t")[:4] for line in replay("--base", tmp_path, "HEAD").stdout.splitlines()[1:]]
+    assert rows == [[shrunk, grown, "1", "MOM841"]]

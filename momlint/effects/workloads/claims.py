@@ -55,13 +55,17 @@ def files_naming(claims: ManagedObjects, contents: Mapping[str, bytes]) -> set[s
     return {file for file, data in contents.items() if any(name in data for name in names)}
 
 
-def claim_changes(old: ManagedObjects, new: ManagedObjects, users: Collection[Workload]) -> Iterator[Change]:
-    """Yield the effects on the claims that `users` still mount."""
+def claim_changes(
+    old: ManagedObjects, new: ManagedObjects, old_brokers: Collection[Workload], new_brokers: Collection[Workload]
+) -> Iterator[Change]:
+    """Yield the effects on the claims that a broker mounts in both revisions."""
+    mounted = {(broker.managed.scope, broker.claim) for broker in new_brokers}
     identities = (lambda claim: (claim.scope, claim.broker, claim.name), lambda claim: claim.name)
     for olds, news in matched_groups(old.objects, new.objects, identities):
         for claim in olds:
-            if user := next((user.managed for user in users if _mounts(user, claim)), None):
-                held = replace(claim, contents=user.contents, deployed_by=user.deployed_by)
+            user = _user(claim, old_brokers)
+            if user is not None and (news or (user.managed.scope, user.claim) in mounted):
+                held = replace(claim, contents=user.managed.contents, deployed_by=user.managed.deployed_by)
                 yield from _compared(held, news, may_remain=bool(new.unread))
 
 
@@ -74,8 +78,9 @@ def _compared(claim: ManagedObject, successors: Sequence[ManagedObject], *, may_
     return [Change(ChangeEffect.REMOVED if is_removed else ChangeEffect.UNCHECKED, claim)]
 
 
-def _mounts(user: Workload, claim: ManagedObject) -> bool:
-    """Return whether a broker names a claim that is declared in or beside its own folder."""
-    parent = folder_of(folder_of(user.managed.at.file))
-    is_near = not os.path.relpath(claim.at.file, parent).startswith(os.pardir)
-    return is_near and user.claim == claim.name and may_be_equal(user.namespace, claim.broker)
+def _user(claim: ManagedObject, brokers: Collection[Workload]) -> Workload | None:
+    """Return the nearest broker that names a claim. The others may be in other environments."""
+    users = (
+        broker for broker in brokers if broker.claim == claim.name and may_be_equal(broker.namespace, claim.broker)
+    )
+    return max(users, key=lambda user: len(os.path.commonpath([user.managed.at.file, claim.at.file])), default=None)

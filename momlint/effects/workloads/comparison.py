@@ -19,6 +19,7 @@ _FORCING = {
     "metadata.annotations.argocd.argoproj.io/sync-options": "force=true",
     "metadata.annotations.kustomize.toolkit.fluxcd.io/force": "enabled",
 }
+_WORKLOAD = re.compile(r"""(?im)^[ "]*kind"?: *["']?(?:StatefulSet|Deployment|DaemonSet)""")
 _IDENTITIES: tuple[Callable[[Workload], Hashable], ...] = (
     lambda entry: (entry.managed.scope, entry.managed.address),
     lambda entry: (entry.managed.at.file, entry.managed.address),
@@ -43,11 +44,10 @@ def workload_changes(
         is_paired = len(olds) == len(news) and len({entry.managed.scope for entry in olds}) == 1
         for number, before in enumerate(olds):
             managed = before.managed
-            if not before.can_exist:
-                yield Change(ChangeEffect.HARMLESS, managed)
-            elif is_paired:
-                yield from _edited(before, news[number])
-            elif managed.persistence in (Persistence.LOST, Persistence.ROLLING):
+            if is_paired:
+                for change in _edited(before, news[number]):
+                    yield change if before.can_exist else replace(change, effect=ChangeEffect.HARMLESS)
+            elif not before.can_exist or managed.persistence in (Persistence.LOST, Persistence.ROLLING):
                 yield Change(ChangeEffect.HARMLESS, managed)
             elif news or (managed.at.file, managed.address) in remaining or _may_remain(managed, unread, changed):
                 yield Change(ChangeEffect.UNCHECKED, managed)
@@ -59,10 +59,12 @@ def _may_remain(managed: ManagedObject, unread: set[str], changed: Mapping[str, 
     """Return whether a broker may still be declared: in a template, without replicas or with an unknown image."""
     if managed.kind == "workload" or not unread.isdisjoint((managed.scope, managed.at.file)):
         return True
-    kind, name = managed.address.partition("/")[0], re.escape(managed.shown_name)
-    pattern = rf"""(?m)^ +["']?{name}["']?:""" if kind == "service" else rf"""(?m)^[ "]*kind"?: *["']?{kind}\b"""
+    name = re.escape(managed.shown_name)
     documents = (part for data in changed.values() for part in data.decode(errors="replace").split("\n---"))
-    return any(re.search(pattern, document) and re.search(rf"{name}|\{{\{{", document) for document in documents)
+    if managed.kind == "workload.service":
+        return any(re.search(rf"""(?m)^ +["']?{name}["']?:""", document) for document in documents)
+    named = re.compile(rf"""\bname"?: *["']?(?:{name}(?![\w.-])|\{{\{{)""")
+    return any(_WORKLOAD.search(document) and named.search(document) for document in documents)
 
 
 def _edited(before: Workload, after: Workload) -> list[Change]:
@@ -73,12 +75,14 @@ def _edited(before: Workload, after: Workload) -> list[Change]:
     is_forced = any(word in value_of(new, field).written.lower() for field, word in _FORCING.items())
     # Another API version may have other defaults.
     is_converted = value_of(old, "apiVersion").value != value_of(new, "apiVersion").value
-    if not (is_moved or is_renamed or is_forced or is_converted):
+    # A new overlay of the same file may be another environment. Only its path may give a release its name.
+    is_guess = old.scope != new.scope if old.at.file == new.at.file else new.kind == "workload" and is_renamed
+    if not (is_moved or is_renamed or is_forced or is_converted or is_guess):
         traits.add("updated")
     if old.persistence in (Persistence.KEPT, Persistence.UNKNOWN):
         traits.add("keeps-data")
-    if new.kind == "workload" and is_renamed and old.at.file != new.at.file and old.persistence is Persistence.KEPT:
-        old = replace(old, persistence=Persistence.UNKNOWN)  # Only its path may have given a release its name.
+    if is_guess and old.persistence is Persistence.KEPT:
+        old = replace(old, persistence=Persistence.UNKNOWN)
     if is_moved:
         old_fields["namespace"] = FieldValue(before.namespace, old.at)
         new_fields["namespace"] = FieldValue(after.namespace, new.at)

@@ -109,8 +109,10 @@ def _pod_storage(definition: ServiceDefinition, volume: Volume) -> _Storage:
             (volume.at, definition.name, first),
         )
     else:
-        parts = tuple(value for path, value in walk(declared) if path[1:] and path[-1] not in ("readOnly", "type"))
-        name = ":".join(sorted(map(text_at, parts)))
+        # This order puts the `server` of an NFS volume before its `path`.
+        entries = sorted(walk(declared), key=lambda entry: entry[0], reverse=True)
+        parts = tuple(value for path, value in entries if path[1:] and path[-1] not in ("readOnly", "type"))
+        name = ":".join(map(text_at, parts))
     return _Storage(posixpath.join(name, text_at(subfolder)), (*parts, subfolder))
 
 
