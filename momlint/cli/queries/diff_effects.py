@@ -78,7 +78,7 @@ def effects_since(
             line=ChangedLine(plain_name(finding.file), finding.span.start.line, is_old(finding.file)),
         )
         for problem, finding in zip(problems, result.findings, strict=True)
-        if "effect" in problem.data
+        if "effect" in problem.data and "fields" not in problem.data  # A field without a rule has no effect to list.
     ]
 
 
