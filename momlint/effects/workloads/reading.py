@@ -145,7 +145,9 @@ def _call_fields(runner: _Runner) -> dict[str, FieldValue]:
     """Return a field for each object that commands set up. Resources and imports are objects of their own."""
     resources = {resource.name.source.file for resource in runner.project.custom_resources}
     fields: dict[str, FieldValue] = {}
-    for request in runner.service.container.requests if runner.service else ():
+    if runner.service is None:
+        return fields
+    for request in runner.service.container.requests:
         file, path = request.at.source.file, "/".join(segment.value for segment in request.path)
         if file not in resources and not file.endswith(MODULE_SUFFIXES) and not path.startswith("definitions"):
             name = f"set-up of {path}"
