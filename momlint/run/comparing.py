@@ -134,7 +134,11 @@ class BaseComparison:
         own.findings = [_selected(finding, versions, options) for finding in own.findings]
         own.findings = [finding for finding in own.findings if not versions.has_new_comment(finding)]
         own.inputs = tuple({finding.file for finding in own.findings})
-        own.proof = Proof(assumed={BASE_RUNS: 0})
+        own.proof = Proof(
+            assumed={BASE_RUNS: 0},
+            judged_edits=self._effects.judged_edits if self._effects else 0,
+            unchecked_edits=_count_unchecked(own.findings),
+        )
         own.sources |= _missing_sources(own, versions)
         if self._effects is not None:
             results.append(guarded(partial(self._raise_regressions, results, options), min(self._edited), options))
@@ -260,6 +264,12 @@ class BaseComparison:
             if Path(candidate).is_relative_to(top):
                 return relative_name(candidate)
         raise UsageError(f"--base: {path} is outside the repository {top}")
+
+
+def _count_unchecked(findings: Iterable[Finding]) -> int:
+    """Count the edits that notes name as not compared. A note without fields is about one object or input."""
+    named = (finding.data.get("fields") for finding in findings if finding.code == "MOM848")
+    return sum(len(fields) if isinstance(fields, tuple) else 1 for fields in named)
 
 
 def _selected(finding: Finding, versions: FileVersions, options: Options) -> Finding:

@@ -94,3 +94,4 @@ MOM837: W data-not-kept
 MOM838: W impossible-replication
 MOM840: W ignored-setting
 MOM849: W separate-replicas
+MOM850: W renamed-on-one-side

@@ -166,7 +166,9 @@ class Surroundings:
         namespaces: dict[str, list[Mapping[str, str]]] = defaultdict(list)
         for file, data in self._matching(_NAMESPACE).items():
             for document in self._documents(file, data):
-                for body in document.bodies if "Namespace" in document.text else ():
+                if "Namespace" not in document.text:
+                    continue
+                for body in document.bodies:
                     if text_of(body, "kind") == "Namespace":
                         # A template directive may add any label. An invalid key marks the labels as incomplete.
                         labels = {"{{": ""} if document.matches(rb"(?m)^\s*\{\{") else _labels_at(body, "metadata")
