@@ -97,6 +97,8 @@ class Container(NamedTuple):
     mounts: Sequence[Mount] | None = None
     #: Whether a hook, or an init container that shares a volume, may write its files.
     has_helpers: bool = False
+    #: Whether only init containers write its files, and the written files show every setting that they change.
+    is_prepared: bool = False
     #: False if an unread environment file may set further variables.
     is_environment_known: bool = True
     #: Whether the main configuration file comes with an installed package, and only additions to it are known.

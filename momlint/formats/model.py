@@ -101,6 +101,8 @@ class Service(Placement):
     init: Sequence[Service] = ()
     #: Maps the mount path of each writable volume to ``VOLUME`` or ``VOLUME/SUBPATH``.
     volumes: Mapping[str, str] = field(default_factory=dict)
+    #: The names of the volumes that are empty when its first init container starts, and that no sidecar fills.
+    empty_volumes: frozenset[str] = frozenset()
     #: The command that runs in the container after it has started.
     post_start: Sequence[Sourced] = ()
     #: False if an unread environment file may set further variables.
@@ -125,6 +127,11 @@ class Service(Placement):
     placed: PlacedPods | None = None
     #: Only the comparison of two revisions reads this.
     definition: ServiceDefinition | None = field(default=None, compare=False, repr=False)
+
+    def shares_volume(self, other: Service) -> bool:
+        """Return whether both services can write to some file, also if one mounts only a part of the volume."""
+        pairs = ((f"{own}/", f"{theirs}/") for own in self.volumes.values() for theirs in other.volumes.values())
+        return any(own.startswith(theirs) or theirs.startswith(own) for own, theirs in pairs)
 
 
 class UnreadWorkload(NamedTuple):

@@ -81,7 +81,12 @@ class Images(NamedTuple):
     clustered: str = ""
     #: By a word in the image, a pattern for the config folders whose variables need no value.
     config_folders: Mapping[str, str] = {}
-    #: Functions ``(image: str) -> dict[str, str]`` that return the abridged config files of an image by path.
+    #: By a pattern for the image, a pattern for the folders from which it reads no setting. An init container of any
+    #: other image leaves all its settings in doubt.
+    inert_folders: Mapping[str, str] = {}
+    #: The paths of the files that a broker writes itself. Scripts are evaluated for its first start, without them.
+    state_files: str = ""
+    #: Functions ``(image: str) -> dict[str, str]`` that return the abridged configs and scripts of an image by path.
     stock_files: tuple[Reference, ...] = ()
     #: By the name of a Debian package, its config folder and the content of the files in it.
     packages: Mapping[str, tuple[str, Mapping[str, str]]] = {}

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import Final
 
 from momlint.formats.kubernetes.charts.values import ChartValues
-from momlint.formats.kubernetes.model.mappings import build
-from momlint.formats.kubernetes.model.objects import labels
+from momlint.formats.kubernetes.charts.workloads import CHART_LABELS
+from momlint.formats.kubernetes.model.mappings import build, pick
+from momlint.formats.kubernetes.model.objects import labels, tables
 from momlint.source.credentials import mark_written
-from momlint.source.values import Scalar, Table, text_at
+from momlint.source.values import Scalar, Table, rewritten, text_at
 
 _MAX_NAME: Final = 63
 #: The kinds in ``extraDeploy`` that neither lead to a broker nor configure it by themselves.
@@ -37,7 +39,7 @@ def selector_labels(values: ChartValues) -> dict[str, str]:
 
 def pod_labels(values: ChartValues, path: str) -> dict[str, str]:
     """Return the labels of the pods whose own labels are at `path`."""
-    return labels(values.table("commonLabels")) | labels(values.table(path)) | selector_labels(values)
+    return CHART_LABELS | labels(values.table("commonLabels")) | labels(values.table(path)) | selector_labels(values)
 
 
 def broker_version(values: ChartValues) -> str:
@@ -51,6 +53,25 @@ def service_port(values: ChartValues, key: str, target: str) -> Table:
     is_published = values.scalar("service.type").value in ("NodePort", "LoadBalancer")
     node_port = values.scalar(f"service.nodePorts.{key}") if is_published else None
     return build(values.chart, port=values.scalar(f"service.ports.{key}"), targetPort=target, nodePort=node_port)
+
+
+def network_policies(values: ChartValues, ports: Iterable[int], since: tuple[int, ...]) -> dict[str, Table]:
+    """Return the policy that admits any client on these ports. The chart has it by default from the version `since`."""
+    at, options = values.chart, values.table("networkPolicy")
+    if not values.is_at_least(since) or ("enabled" in options and not values.is_on("networkPolicy.enabled")):
+        return {}
+    if options.string("allowExternalEgress") == "false":
+        return {}  # Its rules for egress are not derived, so the pods' policies stay unknown.
+    if isinstance(options.get("extraIngress"), Scalar):
+        values.reject("networkPolicy.extraIngress")  # The text is a template.
+    extra = rewritten(pick(options, "extraIngress"), lambda _, text: values.filled(text))
+    spec = build(
+        at,
+        podSelector=build(at, matchLabels=build(at, **selector_labels(values))),
+        ingress=[build(at, ports=[build(at, port=str(port)) for port in ports]), *tables(extra, "extraIngress")],
+        egress=[Table()],
+    )
+    return {full_name(values): spec}
 
 
 def password_or_unknown(password: Scalar) -> Scalar:

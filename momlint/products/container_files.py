@@ -64,7 +64,7 @@ def may_change_files(container: Container) -> bool:
     if has_script and main[0].value not in container.paths:  # The product's own server program may be a script.
         has_script = not _SERVER_SCRIPT.search(main[0].value)
     has_steps = bool(container.steps or container.edited or container.is_scripted or container.has_helpers)
-    return has_script or has_steps or container.is_built
+    return has_script or (has_steps and not container.is_prepared) or container.is_built
 
 
 def doubt_about_container(container: Container) -> str:

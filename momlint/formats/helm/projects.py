@@ -29,9 +29,10 @@ from momlint.formats.kubernetes.discovery.remote_charts import RemoteCharts, nam
 from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.formats.kubernetes.discovery.unread_workloads import failed
 from momlint.formats.kubernetes.parsing.screening import may_describe_workload
+from momlint.formats.leftovers import leftovers
 from momlint.formats.model import Project, UnreadWorkload
 from momlint.source.gaps import Effect, with_effect
-from momlint.source.values import Invalid, Scalar, Table, join
+from momlint.source.values import Invalid, Scalar, Table, join, walk
 
 MAX_RELEASES = 64
 
@@ -76,12 +77,17 @@ def _remote_projects(file: str, catalogue: ReleaseCatalogue) -> list[Project]:
     charts = RemoteCharts(repository)
     workloads: list[UnreadWorkload] = []
     installations: list[InstalledObjects] = []
+    read_ranges: list[tuple[int, int]] = []
     for release in catalogue.stated:
         if release.file != join("", file) or not release.is_packaged:
             continue
         source = ChartSource(release.chart, release.origin, release.version)
-        if source.adapter(repository.products) and len(installations) < MAX_RELEASES:
+        has_room = len(installations) < MAX_RELEASES
+        if has_room and source.adapter(repository.products):
             installations.append(_derived(source, release, repository.products))
+        elif has_room and release.is_declared and source.has_values_reader(repository.products):
+            installations.append(_from_values(source, release, repository.products))
+            read_ranges += _ranges(release)
         elif not _has_read_values(release, repository):
             workloads += charts.of_release(release.name, release.chart, values_text(release))
     if file in repository.errors and not workloads:
@@ -89,6 +95,8 @@ def _remote_projects(file: str, catalogue: ReleaseCatalogue) -> list[Project]:
     naming = naming_project(repository.source(file), workloads, repository.products)
     if not installations:
         return [naming]
+    if read_ranges and not leftovers(file, repository.source(file).text, read_ranges, repository.products):
+        naming.covers.add(file)
     projects = projects_of(file, installations, repository)
     for project in projects:
         project.unread += workloads
@@ -96,6 +104,16 @@ def _remote_projects(file: str, catalogue: ReleaseCatalogue) -> list[Project]:
         if project.services:
             project.covers |= project.texts.keys() - {file}
     return projects
+
+
+def _ranges(release: HelmChartRelease) -> Iterator[tuple[int, int]]:
+    """Yield the offsets of a release's chart and inline values in the file that declares it."""
+    yield release.chart.start, release.chart.end
+    for layer in release.values:
+        if isinstance(layer, Table):
+            parts = (*layer.at.values(), *(value for _, value in walk(layer)))
+            if own := [part for part in parts if part.source.file == release.file]:
+                yield min(part.start for part in own), max(part.end for part in own)
 
 
 def _derived(source: ChartSource, release: HelmChartRelease, products: Products) -> InstalledObjects:
@@ -108,6 +126,16 @@ def _derived(source: ChartSource, release: HelmChartRelease, products: Products)
         resource.has_unread_change, resource.values_problem = True, error.problem
     resources = [resource.placed(known(release.namespace))]
     return InstalledObjects(release.file, release.words, release.environment, resources=resources, texts=release.texts)
+
+
+def _from_values(source: ChartSource, release: HelmChartRelease, products: Products) -> InstalledObjects:
+    """Return the installation of a chart whose values a product reads. The parts that are missing become gaps."""
+    installation = _derived(source._replace(chart=source.chart.with_value(source.name)), release, products)
+    installation.problems += release.gaps
+    if problem := installation.resources[0].values_problem:
+        installation.resources = []
+        installation.problems.append(problem)
+    return installation
 
 
 def _has_read_values(release: HelmChartRelease, repository: ManifestRepository) -> bool:

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.formats.helm.releases import HelmChartRelease
+from momlint.formats.kubernetes.charts.values import embedded_documents
 from momlint.formats.kubernetes.model.mappings import merged
 from momlint.formats.kubernetes.model.value_patches import with_setting
-from momlint.source.decoding import Text
 from momlint.source.json_values import parse_json
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, rewritten
+from momlint.source.values import Scalar, Table, Value
 
 #: One of the comma-separated assignments of ``--set``, such as ``a=1``, ``b={x,y}`` or ``c=x\,y``.
 _ASSIGNMENT: Final = re.compile(r"(?:\\,|\{[^{}]*\}|[^,])+")
@@ -49,24 +49,4 @@ def value_layers(release: HelmChartRelease) -> Iterator[Table]:
             yield layer
         elif isinstance(layer, Scalar):
             is_file = layer.value == layer.source.text.text
-            source = (
-                layer.source if is_file else PackagingFile(layer.source.file, Text(layer.value), layer.source.folder)
-            )
-            try:
-                documents = parse(source, unique_keys=False)
-            except Invalid as error:
-                if is_file:
-                    raise error from None
-                raise Invalid(layer, str(error)) from None
-            if is_file:
-                yield from documents
-            else:
-                yield from (_located(body, layer) for body in documents)
-
-
-def _located(body: Table, at: Scalar) -> Table:
-    """Locate all keys and values of an embedded document at the string that holds it."""
-    result = Table()
-    for key, value in rewritten(body, lambda _, text: at.with_value(text.value)._replace(plain=text.plain)).items():
-        result.put(at.with_value(key), _located(value, at) if isinstance(value, Table) else value)
-    return result
+            yield from parse(layer.source, unique_keys=False) if is_file else embedded_documents(layer)

@@ -21,8 +21,9 @@ from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.known_products import Products
 from momlint.formats.model import Project, Service
 from momlint.formats.scripts import api_calls, concerns_brokers
+from momlint.formats.scripts.init_containers import SharedVolumes
 from momlint.formats.scripts.leftovers import is_copied_config, unread_calls, unread_files
-from momlint.formats.scripts.overlay import moved, overlay
+from momlint.formats.scripts.overlay import overlay
 from momlint.formats.scripts.reduction import broker_starts, reduce_command, words_of
 from momlint.formats.scripts.runs import ScriptRun, record_inputs, run_command, unfinished
 from momlint.formats.scripts.shell.disk import ABRIDGED, Disk
@@ -49,20 +50,18 @@ class Startups:
 
     def evaluate(self, service: Service, command: Sequence[Sourced]) -> None:
         """Update a service and the project with the effects of the service's commands."""
-        # The files that init containers leave in shared volumes, by "/VOLUME/PATH".
-        volumes: _Files = {}
+        volumes = SharedVolumes(service)
         for init in service.init:
             words = [*init.container.entrypoint, *init.container.command]
-            run = self._run(init, words, _mounted(init, volumes))
+            run = self._run(init, words, volumes.files_of(init), listed=volumes.listed_folders(init))
             if not self._is_compose:  # There, it is also a service of its own.
                 self._account(service, run, keeps_files=True)
-            for path, volume in init.volumes.items():
-                volumes |= moved(_written(init, run, run.shell.state), path, f"/{volume}")
-            if {*init.volumes.values()} & {*service.volumes.values()}:
+            volumes.add(init, run, _written(init, run, run.shell.state))
+            if service.shares_volume(init):
                 steps = [words_of(call) for call in run.shell.calls if _may_write(call, init)]
                 service.container = service.container._replace(steps=[*service.container.steps, *steps])
         built, builds = self._build(service)
-        run = self._run(service, command, built | _mounted(service, volumes), builds)
+        run = self._run(service, command, built | volumes.files_of(service), builds)
         hook = self._run(service, service.post_start, run.shell.state.files)
         is_broker = bool(broker_starts(run) or re.search(self._products.kind_pattern, service.container.image_name))
         done = self._account(service, run, keeps_files=is_broker or self._feeds(service))
@@ -81,6 +80,9 @@ class Startups:
         _ignore_system_files(service, built, state, self._products)
         _keep_blanks_unknown(service, state)
         service.container = service.container._replace(is_scripted=bool(state.files or run.shell.scripts or builds))
+        has_only_init = not (self._is_compose or command or builds or service.post_start)
+        if has_only_init and volumes.show_all_settings(self._products):
+            service.container = service.container._replace(is_prepared=True, is_scripted=False, steps=())
 
     def cover_packaging(self) -> None:
         """Mark the Compose files and Dockerfiles whose only link definitions were evaluated."""
@@ -118,8 +120,12 @@ class Startups:
         command: Sequence[Sourced],
         written: Mapping[str, Str | None],
         earlier: Sequence[ScriptRun] = (),
+        listed: Sequence[str] = (),
     ) -> ScriptRun:
-        """Evaluate a command in a service's container. `written` are the files that the `earlier` steps have left."""
+        """Evaluate a command in a service's container. `written` are the files that the `earlier` steps have left.
+
+        The `listed` folders have no other files.
+        """
         container, files = service.container, _files(service)
         at = Str.of(Scalar.of(container.service))
         words = [Str.of(Scalar.of(word)) for word in command]
@@ -141,7 +147,7 @@ class Startups:
             variables["*"] = Variable({"0": at}, exported=True)
         state = ShellState(variables, files.working_dir, written, (), closed=is_closed, user="0")
         disk = Disk(files, self._products)
-        disk.image = container.image
+        disk.image, disk.listed = container.image, listed
         stock = (
             item
             for stock_files in self._products.images.stock_files
@@ -254,11 +260,6 @@ def _generated(run: ScriptRun) -> _Files:
         for word in call.words[1:]
         if run.shell.products.may_be_config(word.value)
     }
-
-
-def _mounted(service: Service, volumes: _Files) -> _Files:
-    parts = (moved(volumes, f"/{volume}", path) for path, volume in service.volumes.items())
-    return {path: content for part in parts for path, content in part.items()}
 
 
 def _written(service: Service, run: ScriptRun, state: ShellState) -> _Files:

@@ -226,10 +226,10 @@ def _as_server(broker: Broker, project: Project, service: Service, context: Read
 
 def _with_mounts(service: Service) -> Container:
     """Return the container of a service, with what its packaging shows about its files."""
-    container, volumes = service.container, {*service.volumes.values()}
-    shares_volume = any(not volumes.isdisjoint(init.volumes.values()) for init in service.init)
+    container = service.container
+    has_unread_init = not container.is_prepared and any(map(service.shares_volume, service.init))
     # A packaging that states the product, such as a playbook or an operator, gives only some of the files.
     is_partial = service.unmanaged or (container.product and not service.is_product_implied) or container.is_process
     mounts = service.files.mounts if isinstance(service.files, ContainerFiles) and not is_partial else None
-    has_helpers = shares_volume or bool(service.post_start)
+    has_helpers = has_unread_init or bool(service.post_start)
     return container._replace(mounts=mounts, has_helpers=has_helpers, is_environment_known=service.environment_known)

@@ -18,7 +18,7 @@ from momlint.products.nats import NATS
 from momlint.products.nats.jetstream.hosting import hosting_of
 from momlint.products.nats.prerequisites import state_prerequisites, variable_prerequisites
 from momlint.products.nats.reader import read_server
-from momlint.products.nats.server import NatsLaunch, server_of
+from momlint.products.nats.server import NatsLaunch, WholeConfiguration, server_of
 from momlint.products.nats.start_faults import command_faults
 from momlint.products.nats.streams import read_streams
 from momlint.products.nats.syntax import References, read_conf
@@ -113,13 +113,14 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
 
     # Build the server, and record what it needs in order to start.
     is_official = startup.is_official and container.image_name == "nats" and not bitnami
+    is_derived = bool(container.product) and not isinstance(container.declared, WholeConfiguration)
     settings = NatsLaunch(
         config_texts,
         variables=frozenset(name for name, value in container.environment.items() if _is_stated(value)),
         flags={broker.at(value): _is_stated(value) for flag, value in flags if flag in _FLAGS},
         is_scripted=bitnami or container.is_scripted,
         is_stock=is_official and not may_change_files(container),
-        is_generated=bool(container.product) or startup.built_in,
+        is_generated=is_derived or startup.built_in,
     )
     read_server(startup, root, used, context, settings)
     state_prerequisites(startup, container, outside, is_official=is_official)

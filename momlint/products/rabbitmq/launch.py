@@ -151,8 +151,9 @@ def _has_other_rights(startup: ScriptLaunch, settings: Mapping[str, Sourced], er
     container = startup.container
     lines = [*(f"{key} = {value.value}" for key, value in settings.items()), *(text.value for text in erlang)]
     has_unread = any(re.search(r"/etc/rabbitmq\b(?!/(?:ssl|tls|cert))", path.value) for path in container.opaque)
-    has_ldap = any("LDAP" in name for name in container.environment)
-    return has_unread or has_ldap or bool(container.edited) or any(map(OTHER_RIGHTS.search, lines))
+    has_ldap = any("LDAP" in name and value.value != "no" for name, value in container.environment.items())
+    is_edited = bool(container.edited) and not container.is_prepared
+    return has_unread or has_ldap or is_edited or any(map(OTHER_RIGHTS.search, lines))
 
 
 def _config_files(startup: ScriptLaunch) -> list[tuple[str, File]]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
@@ -18,9 +19,12 @@ from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.formats.kubernetes.model.mappings import build, merged, pick, section
 from momlint.formats.kubernetes.model.objects import KubernetesObject, store_of
 from momlint.formats.kubernetes.model.workloads import pods_of
+from momlint.formats.kubernetes.policies.reading import applied_policies
 from momlint.formats.model import Project
 from momlint.formats.packaging import DerivedChart
 from momlint.source.values import Invalid, Scalar, Table, walk
+
+_API_VERSIONS = {"StatefulSet": "apps/v1", "NetworkPolicy": "networking.k8s.io/v1"}
 
 
 def with_derived_charts(cluster: KubernetesCluster) -> KubernetesCluster:
@@ -42,7 +46,8 @@ def with_derived_charts(cluster: KubernetesCluster) -> KubernetesCluster:
                 _add_texts(project, release.values)
                 output: ChartOutput = load(chart.derive)(_values(cluster, resource, release, source, chart))
                 builder = _ObjectBuilder(resource, source.chart, output.namespace or known(release.namespace))
-                pods += [pod for workload in output.workloads for pod in builder.pods(workload, cluster)]
+                started = [pod for workload in output.workloads for pod in builder.pods(workload, cluster)]
+                pods += (replace(pod, has_derived_policies=bool(output.policies)) for pod in started)
                 objects += builder.objects(output)
             except Invalid as error:
                 cause = NOT_AVAILABLE._replace(reason=str(error))
@@ -52,6 +57,7 @@ def with_derived_charts(cluster: KubernetesCluster) -> KubernetesCluster:
                 project.unread.append(
                     cause.of(resource.name.value, source.chart, products.distributions.of_chart(chart.name))
                 )
+    project.policies = applied_policies(objects)
     expanded = KubernetesCluster([*cluster.resources, *objects], project, cluster.access, cluster.variables, products)
     expanded.pods, expanded.used = pods, cluster.used
     return expanded
@@ -109,7 +115,7 @@ def _values(
     secrets = (secret for secret in cluster.of_kind("Secret") if secret.may_be_in(namespace))
     return ChartValues(
         chart=source.chart.with_value(chart.name),
-        major=source.major,
+        version=source.numbers,
         broker_version=chart.versions[source.major],
         release=release.name,
         namespace=namespace,
@@ -126,13 +132,15 @@ class _ObjectBuilder:
         self._release, self._at, self._namespace = release, at, namespace
 
     def objects(self, output: ChartOutput) -> Iterator[KubernetesObject]:
-        """Yield the Services and Secrets."""
+        """Yield the Services, Secrets and NetworkPolicies."""
         headless = build(self._at, clusterIP="None")
         yield from map(self._service, output.services)
         for workload in output.workloads:
             yield self._service(ChartService(workload.subdomain, workload.labels, (), headless))
         for name, values in output.secrets.items():
             yield self._object(name, store_of("Secret", self._at, "", values).body)
+        for name, spec in output.policies.items():
+            yield self._object(name, build(self._at, kind="NetworkPolicy", spec=spec))
 
     def pods(self, workload: ChartWorkload, cluster: KubernetesCluster) -> Iterator[Pod]:
         """Yield the pod that stands for a workload's replicas."""
@@ -155,7 +163,13 @@ class _ObjectBuilder:
             volumeClaimTemplates=[build(data, metadata=build(data, name="data"))] if workload.is_persistent else None,
         )
         for pod in pods_of(self._object(workload.name, build(at, kind="StatefulSet", spec=spec)), cluster.products, ()):
-            yield replace(pod, files={**workload.files}, declared=workload.declared, requests=[*workload.requests])
+            yield replace(
+                pod,
+                files={**workload.files},
+                declared=workload.declared,
+                requests=[*workload.requests],
+                pod_sets=partial(workload.pod_sets, pod.owner),
+            )
 
     def _service(self, service: ChartService) -> KubernetesObject:
         at = self._at
@@ -171,7 +185,7 @@ class _ObjectBuilder:
         release = self._release
         return KubernetesObject(
             kind=body.string("kind"),
-            api_version="v1",
+            api_version=_API_VERSIONS.get(body.string("kind"), "v1"),
             name=self._at.with_value(name),
             namespace=self._namespace or release.namespace,
             body=body,

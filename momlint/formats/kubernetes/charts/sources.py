@@ -37,6 +37,13 @@ class ChartSource(NamedTuple):
         match = _ONE_MAJOR.fullmatch(self.version.strip())
         return int(match[1]) if match else None
 
+    @property
+    def numbers(self) -> tuple[int, ...]:
+        """Return the leading numbers that every possible version has."""
+        version = self.version.strip()
+        numbers = tuple(map(int, re.findall("[0-9]{1,9}", re.split("[xX*]", version)[0])))
+        return numbers[: {"^": 1, "~": 2}.get(version[:1], 3)]
+
     def adapter(self, products: Products) -> DerivedChart | None:
         """Return the adapter that derives the workloads of this version, if there is one."""
         for chart in products.kubernetes.derived_charts:
@@ -44,6 +51,11 @@ class ChartSource(NamedTuple):
             if chart.name == self.name and is_published and self.major in chart.versions:
                 return chart
         return None
+
+    def has_values_reader(self, products: Products) -> bool:
+        """Return whether this is a `ValuesChart`, and not Bitnami's chart of the same name."""
+        is_named = any(chart.name == self.name for chart in products.kubernetes.values_charts)
+        return is_named and "bitnami" not in f"{self.origin}/{self.chart.value}"
 
 
 def sources_of(resource: KubernetesObject) -> Iterator[tuple[ChartSource, Table]]:

@@ -7,9 +7,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from momlint.base.phrasing import phrase
-from momlint.formats.kubernetes.model.mappings import build, is_on, section
+from momlint.formats.kubernetes.model.mappings import build, is_on, merged, section
 from momlint.formats.kubernetes.model.objects import number, substituted
-from momlint.source.values import Invalid, Scalar, Table, Value
+from momlint.source.decoding import Text
+from momlint.source.value_parsing import parse
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, rewritten
 
 
 @dataclass(frozen=True)
@@ -20,13 +22,25 @@ class ChartValues:
     """
 
     chart: Scalar
-    major: int
+    #: As in `ChartSource.numbers`.
+    version: tuple[int, ...]
     broker_version: str
     release: str
     namespace: str
     stated: Table
     defaults: Mapping[str, str]
     secrets: Mapping[str, Mapping[str, Scalar]]
+
+    @property
+    def major(self) -> int:
+        """Return the chart's major version."""
+        return self.version[0]
+
+    def is_at_least(self, first: tuple[int, ...]) -> bool | None:
+        """Return whether the chart has this version or a later one, or None if its constraint allows both."""
+        if len(self.version) < len(first) and first[: len(self.version)] == self.version:
+            return None
+        return self.version >= first
 
     def get(self, path: str) -> Value:
         """Return a stated value of any type."""
@@ -36,6 +50,19 @@ class ChartValues:
     def table(self, path: str) -> Table:
         """Return a stated mapping."""
         return section(self.stated, path)
+
+    def document(self, path: str) -> Table:
+        """Return a mapping that may be stated as YAML text. Helm's ``fromYaml`` gives no entry for any other text."""
+        stated = self.get(path)
+        if not isinstance(stated, Scalar):
+            return self.table(path)
+        text = self.filled(stated).value
+        if re.search(r"(?m)^\s*\$\{", text):
+            raise self.unread(path)  # An action may print or remove whole entries.
+        try:
+            return merged(*embedded_documents(stated.with_value(text)))
+        except Invalid:
+            return Table()
 
     def scalar(self, path: str) -> Scalar:
         """Return a string, which may be empty or have unknown parts."""
@@ -91,3 +118,20 @@ class ChartValues:
     def _parent(self, path: str) -> tuple[Table, str]:
         parents, _, key = path.rpartition(".")
         return self.table(parents) if parents else self.stated, key
+
+
+def embedded_documents(text: Scalar) -> list[Table]:
+    """Parse the YAML in a string. Raise `Invalid` at that string if it is malformed."""
+    try:
+        documents = parse(PackagingFile(text.source.file, Text(text.value), text.source.folder), unique_keys=False)
+    except Invalid as error:
+        raise Invalid(text, str(error)) from None
+    return [_located(body, text) for body in documents]
+
+
+def _located(body: Table, at: Scalar) -> Table:
+    """Locate all keys and values of an embedded document at the string that holds it."""
+    result = Table()
+    for key, value in rewritten(body, lambda _, text: at.with_value(text.value)._replace(plain=text.plain)).items():
+        result.put(at.with_value(key), _located(value, at) if isinstance(value, Table) else value)
+    return result

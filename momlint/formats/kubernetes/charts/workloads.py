@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final, NamedTuple
 
 from momlint.formats.containers import ApiRequest
+from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.model.pod_sets import UNKNOWN_VALUE, PodSet
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Scalar, Table
+
+#: The labels that charts give a pod besides those that select it.
+CHART_LABELS: Final = {
+    "helm.sh/chart": UNKNOWN_VALUE,
+    "app.kubernetes.io/version": UNKNOWN_VALUE,
+    "app.kubernetes.io/managed-by": "Helm",
+}
 
 
 class ChartWorkload(NamedTuple):
@@ -23,6 +32,8 @@ class ChartWorkload(NamedTuple):
     #: The mount path of its data volume, located at the value that decides whether the volume lasts.
     data_folder: Scalar
     is_persistent: bool
+    #: Describes the placement of the derived StatefulSet.
+    pod_sets: Callable[[KubernetesObject], Sequence[PodSet]]
     #: Further fields of the container, and the volumes that they mount, in Kubernetes' own schema.
     container: Table | None = None
     volumes: Sequence[Table] = ()
@@ -47,3 +58,5 @@ class ChartOutput(NamedTuple):
     workloads: Sequence[ChartWorkload]
     services: Sequence[ChartService]
     secrets: Mapping[str, Mapping[str, Scalar]] = {}
+    #: The spec of each NetworkPolicy by its name.
+    policies: Mapping[str, Table] = {}

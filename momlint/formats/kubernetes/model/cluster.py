@@ -57,6 +57,10 @@ class Pod:
     unmanaged: bool = False
     #: The number of replicas that the pod stands for, or None if it is unknown.
     replicas: int | None = 1
+    #: By the name of one of its `services`, the container port behind each port, if all are known.
+    service_ports: dict[str, dict[int, int]] = field(default_factory=dict)
+    #: Whether momlint derives the NetworkPolicies that its chart creates.
+    has_derived_policies: bool = False
     #: The hosts of the Routes and Ingresses that an operator creates for the pod.
     routes: Sequence[str] = ()
     #: The outer host names and IP addresses of the Services that an operator creates for the pod.

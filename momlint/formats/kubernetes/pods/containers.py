@@ -8,7 +8,7 @@ from typing import NamedTuple
 from momlint.formats.compose.layering import add_image
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles, ContainerPaths
-from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod, dns_names
 from momlint.formats.kubernetes.model.objects import KubernetesObject, tables
 from momlint.formats.kubernetes.model.workloads import is_sidecar
 from momlint.formats.kubernetes.parsing.fields import pod_gaps
@@ -45,6 +45,8 @@ def start(cluster: KubernetesCluster, pod: Pod) -> Started:
     service.unmanaged, service.is_application = pod.unmanaged, pod.is_application
     service.pod, service.secrets = identity_of(pod), _secrets(pod)
     service.definition = _definition(pod.owner.release or pod.owner)
+    for name, ports in pod.service_ports.items():
+        service.ports = {**service.ports, **dict.fromkeys([name, *sorted(dns_names(name, pod.owner.namespace))], ports)}
     hook = pod.container.table("lifecycle").table("postStart").table("exec")
     service.post_start = [word.sourced() for word in hook.scalars("command")]
     before = [
@@ -53,6 +55,7 @@ def start(cluster: KubernetesCluster, pod: Pod) -> Started:
         if not is_sidecar(definition)
     ]
     service.init = [init.service for init in before]
+    service.empty_volumes = _empty_volumes(pod) if before else frozenset()
     for init in before:
         started.files.update(init.files)
         started.variables.extend(init.variables)
@@ -103,6 +106,12 @@ def _container(cluster: KubernetesCluster, pod: Pod, definition: Table) -> Start
         has_all_links = pod.is_application or len(cluster.services) <= MAX_LINKED_SERVICES
         service.environment_known = has_all_links or not service.container.is_built
     return Started(service, volumes.sources, environment.sources)
+
+
+def _empty_volumes(pod: Pod) -> frozenset[str]:
+    sidecars = filter(is_sidecar, tables(pod.spec, "initContainers"))
+    filled = {mount.string("name") for sidecar in sidecars for mount in tables(sidecar, "volumeMounts")}
+    return frozenset(volume.string("name") for volume in tables(pod.spec, "volumes") if "emptyDir" in volume) - filled
 
 
 def _secrets(pod: Pod) -> tuple[str, ...]:

@@ -44,6 +44,8 @@ def _is_alone(spec: Table) -> bool:
 def creator_of(pod: Pod) -> Creator:
     """Return what creates a pod."""
     owner = pod.owner
+    if pod.has_derived_policies:  # Like an operator, its chart may add labels and Services, but no unseen policy.
+        return Creator.OPERATOR
     if pod.unmanaged or owner.generated_from or owner.kind in RELEASES:
         return Creator.UNKNOWN
     if owner.kind in WORKLOADS and not pod.product:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import operator
 from collections.abc import Sequence
 
-from momlint.formats.filesystem import OPTIONAL
+from momlint.formats.filesystem import OPTIONAL, below
 from momlint.formats.scripts.shell.arithmetic import integer
 from momlint.formats.scripts.shell.parameters import absent
 from momlint.formats.scripts.shell.patterns import is_decidable, matches, regex
+from momlint.formats.scripts.shell.programs import changed_paths
 from momlint.formats.scripts.shell.state import Shell
 from momlint.formats.scripts.shell.strings import MARKER, Str
 from momlint.formats.scripts.shell.syntax import Status
@@ -74,6 +75,13 @@ def _compare(left: str | None, sign: str, right: str | None, extended: bool) -> 
     return (matches(left, right) if extended else left == right) == (sign != "!=")
 
 
+def _may_have_created(shell: Shell, name: str) -> bool:
+    """Return whether an earlier command may have created a file unseen."""
+    path = shell.state.path(name)
+    is_copied = any(below(path, other) or "*" in other or MARKER.search(other) for other in shell.state.files)
+    return is_copied or any(below(path, other) is not None for call in shell.calls for other in changed_paths(call))
+
+
 def _exists(shell: Shell, flag: str, name: str | None) -> Status:
     """Decide a file test such as ``-f name``. Return None if the name or the file is unknown.
 
@@ -88,5 +96,7 @@ def _exists(shell: Shell, flag: str, name: str | None) -> Status:
     if shell.names(name):
         return flag != "-f"
     if shell.state.path(name) in shell.state.files or (shell.state.closed and "*" in name):
+        return False
+    if flag == "-f" and shell.disk.lacks(shell.state.path(name)) and not _may_have_created(shell, name):
         return False
     return None  # The image or the user's machine may have the file.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
+import re
 from collections.abc import Iterator, Sequence
 
 from momlint.formats.filesystem import ContainerFiles, below, listing
@@ -34,6 +35,8 @@ class Disk:
         #: The image's own files, and the paths of its unseen files to which an earlier command has appended.
         self.stock: dict[str, Str] = {}
         self.extended: set[str] = set()
+        #: The mount paths of the volumes that have only the files that evaluated commands have written.
+        self.listed: Sequence[str] = ()
         self._contents: dict[str, Str | None] = {}
 
     def locate(self, path: str) -> str:
@@ -69,6 +72,13 @@ class Disk:
     def is_opaque(self, path: str) -> bool:
         """Return whether a path is on a mount with unknown content."""
         return any(mount.unknown and below(path, mount.target) is not None for mount in self.files.mounts)
+
+    def lacks(self, path: str) -> bool:
+        """Return whether a file that the repository does not provide is known to be absent."""
+        if self.image and re.fullmatch(self.products.images.state_files, path):
+            return True
+        mount = next((mount for mount in self.files.mounts if below(path, mount.target) is not None), None)
+        return mount is not None and mount.target in self.listed
 
     def _candidates(self, path: str) -> Iterator[str]:
         yield path

@@ -130,6 +130,11 @@ def _cut(shell: Shell, words: Sequence[Str]) -> Str | None:
     return shell.at.join(line.plus("\n") for line in kept)
 
 
+def _rev(shell: Shell, words: Sequence[Str]) -> Str | None:
+    lines = _known_lines(shell, words)
+    return None if lines is None else shell.at.join(line.with_value(f"{line.value[::-1]}\n") for line in lines)
+
+
 def _grep(shell: Shell, words: Sequence[Str]) -> Str | None:
     """Return the selected lines, and set the status to whether there are any.
 
@@ -203,6 +208,7 @@ FILTERS: dict[str, Callable[[Shell, Sequence[Str]], Str | None]] = {
     "seq": _seq,
     "tr": _tr,
     "cut": _cut,
+    "rev": _rev,
     "grep": _grep,
     "hostname": _hostname,
     "ls": _ls,

@@ -72,6 +72,7 @@ def _merge_files(shell: Shell, states: Sequence[ShellState], guard: BranchGuard)
         if path != switched and all(version is versions[0] for version in versions):
             files[path] = versions[0]
             continue
+        shell.conditional_files.add(path)
         # After `[ -f FILE ] || create FILE`, the file has the created content.
         tested = re.findall(r"(?m)^test (?:! )?-[efds] (\S+)$", guard.evidence)
         is_tested = any(f"{path}/".startswith(first.path(name) + "/") for name in tested)

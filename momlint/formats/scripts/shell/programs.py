@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 
 from momlint.base.loading import lazy_pattern, load
+from momlint.formats.commands import is_harmless
 from momlint.formats.scripts.shell.credentials import mark_command, mark_text
 from momlint.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.formats.scripts.shell.strings import Str
@@ -27,6 +28,8 @@ _SWITCH = lazy_pattern(
     r"(?:docker|podman).* (?:context use|connection default)|kube(?:ctx|ns)|oc (?:login|project)"
     r"|(?:kubectl|oc) .*(?:(?:use|set)-context|port-forward)|.* (?:update-kubeconfig|get-credentials)"
 )
+#: Harmless programs that may create the files that they name.
+_CREATOR = lazy_pattern(r"curl|keytool|openssl|.*(?:passwd|_ctrl)")
 _OUTPUT_OPTION = re.compile(r"-[a-zA-Z]*[oO]|--?out(?:put|file)?")
 
 
@@ -55,6 +58,22 @@ def call(shell: Shell, words: Sequence[Str]) -> Status:
         return None
     shell.assumptions += 1
     return True
+
+
+def changed_paths(call: ProgramCall) -> list[str]:
+    """Return the files and folders that a program may change unseen. An unknown program may change any."""
+    arguments = [word.value for word in call.words[1:]]
+    paths = [call.state.path(argument) for argument in arguments if argument.startswith(("/", "."))]
+    programs = [call.program]
+    if call.program == "xargs":
+        programs = [argument for argument in arguments if not argument.startswith("-")][:1]
+    elif call.program == "find":
+        programs = [program for option, program in pairwise(arguments) if option in ("-exec", "-execdir")]
+        if paths and (programs == ["rm"] or "-delete" in arguments):
+            return paths
+    if not all(map(is_harmless, programs)):
+        return ["/"]
+    return paths if _CREATOR.fullmatch(call.program) else []
 
 
 def _changed_files(record: ProgramCall) -> list[str]:

@@ -197,6 +197,8 @@ class Shell(ABC):
             for path, content in state.files.items()
             if content and (generator := self.products.generator_of(content.value))
         }
+        #: The paths of the files whose content depends on an undecidable condition.
+        self.conditional_files: set[str] = set()
         #: The last command that wrote each file.
         self.writers: dict[str, Str] = {}
         #: Whether an option or a switch variable kept its default, and whether to treat those as unknown instead.

@@ -157,10 +157,11 @@ class _Cluster:
             if server.node_id is None:
                 continue
             is_copied = len(server.processes) > 1 and _is_literal(broker, server.id_setting)
+            are_alike = not (broker.doubt or server.is_prepared)
             if server.node_id in seen or is_copied:
                 why = phrase("node-id-repeated", id=server.node_id)
                 yield broker, StartFault(server.id_setting, why, "give each server its own id")
-            elif broker in self._controllers and 0 < len(server.voters) < len(server.processes) and not broker.doubt:
+            elif broker in self._controllers and 0 < len(server.voters) < len(server.processes) and are_alike:
                 why = phrase("more-controllers-than-voters", count=len(server.processes))
                 yield (
                     broker,
@@ -332,6 +333,8 @@ class _Cluster:
 
 def _is_literal(broker: Broker, setting: ServerSetting) -> bool:
     """Return whether all replicas get a value as it is written. Otherwise it is that of the first replica."""
+    if broker.settings_as(KafkaServer).is_prepared:
+        return False
     at = setting_at(broker, setting)
     written = broker.texts[at.text][1].line(at.line)
     return not broker.doubt and bool(setting.text) and str(setting.text) in written and "$" not in written

@@ -180,6 +180,8 @@ class KafkaServer(Settings):
     is_declared: bool = False
     #: Whether its processes are the replicas of a Kubernetes workload.
     is_workload: bool = False
+    #: Whether an init container writes the settings of each replica. `values` are those of the first.
+    is_prepared: bool = False
     uses_zookeeper: bool = False
     #: Set if its operator runs a ZooKeeper that does not keep its data.
     volatile_zookeeper: Coordinator | None = None

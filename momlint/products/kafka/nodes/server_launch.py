@@ -83,7 +83,8 @@ def _started(container: Container, context: ReaderContext) -> BrokerBuilder | No
             cluster = cluster._replace(version=context.version)
         return launch_declared(broker, cluster, container.requests)
     image = images.image_of(container)
-    commands = commands_of(container)
+    # Without a command of its own, its steps are those of its init containers.
+    commands = commands_of(container) if container.entrypoint or container.command else []
     start = next((words for words in reversed(commands) if any(_SERVER.search(word.value) for word in words)), None)
     chart = container.declared if isinstance(container.declared, ChartServer) else None
     if start is None and chart is None and not _runs_start_script(container, image, commands):
@@ -106,6 +107,7 @@ def _started(container: Container, context: ReaderContext) -> BrokerBuilder | No
         server.defaults = None
     server.has_all_replicas = container.platform not in ("ecs", "")
     server.is_workload = container.platform == "kubernetes"
+    server.is_prepared = container.is_prepared
     if any("SASL" in (value.text or value.template).upper() for value in server.values.values()):
         from momlint.products.kafka.nodes.security import login_file_of
 

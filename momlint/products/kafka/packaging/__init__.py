@@ -71,6 +71,9 @@ PACKAGING = Packaging(
     images=Images(
         layouts={"mm2": ImageLayout("mirrormaker", "/etc/mm2/mm2.properties")},
         clustered="kafka|mirror-?maker|mm2",
+        inert_folders={"kafka$": ".*/(?:certs|logs)|/shared"},
+        state_files=r".*/meta\.properties",
+        stock_files=("momlint.products.bitnami_scripts:stock_files",),
     ),
     scripts=Scripts(
         starts=r"confluent/docker/run|connect-(?:distributed|standalone)(?:\.sh)?"

@@ -8,22 +8,26 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.formats.containers import MAX_NAMED_REPLICAS
+from momlint.formats.containers import MAX_NAMED_REPLICAS, ApiRequest
 from momlint.formats.kubernetes.charts.values import ChartValues
 from momlint.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
-from momlint.formats.kubernetes.model.mappings import build
-from momlint.formats.kubernetes.model.objects import tables
+from momlint.formats.kubernetes.model.mappings import build, is_on
+from momlint.formats.kubernetes.model.objects import strings, tables
 from momlint.formats.kubernetes.model.workloads import POD_NAME
 from momlint.products import bitnami_charts
+from momlint.products.bitnami_placement import BitnamiPlacement
+from momlint.products.kafka.model.declared import DeclaredTopic, topic_request
 from momlint.products.kafka.packaging.chart_settings import PoolSettings, pool_names
 from momlint.products.kafka.packaging.topic_api import unknown_topic
-from momlint.source.values import Table
+from momlint.source.values import Scalar, Table
 
 DEFAULTS: Final = {
     "broker.persistence.enabled": "true",
+    "broker.podAntiAffinityPreset": "soft",
     "broker.replicaCount": "0",
     "clusterDomain": "cluster.local",
     "controller.persistence.enabled": "true",
+    "controller.podAntiAffinityPreset": "soft",
     "controller.replicaCount": "3",
     "externalAccess.broker.service.ports.external": "9094",
     "externalAccess.controller.service.ports.external": "9094",
@@ -40,15 +44,18 @@ DEFAULTS: Final = {
     "listeners.interbroker.containerPort": "9094",
     "listeners.interbroker.name": "INTERNAL",
     "listeners.interbroker.protocol": "SASL_PLAINTEXT",
+    "provisioning.numPartitions": "1",
+    "provisioning.replicationFactor": "1",
     "sasl.enabledMechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
     "sasl.interbroker.user": "inter_broker_user",
     "service.ports.client": "9092",
     "service.ports.external": "9095",
     "tls.sslClientAuth": "required",
 }
-#: The first major versions in which every release behaves as described here.
+#: The first versions in which every release behaves as described here.
 _NAMES_EXTERNAL_BY_POOL: Final = 27
 _BINDS_EXTRA_LISTENERS: Final = 30
+_ADMITS_EXTRA_LISTENERS: Final = (32, 1)
 _COMPONENT: Final = "app.kubernetes.io/component"
 _COMPONENTS: Final = {"controller": "controller-eligible", "broker": "broker"}
 #: These replace or extend the configuration in a way that the values do not show, for all pools or for one.
@@ -56,6 +63,7 @@ _UNREAD: Final = (
     "config", "existingConfigmap", "existingSecretConfig", "extraInit", "command", "args", "sidecars", "hostNetwork",
     "autoscaling.enabled", "autoscaling.hpa.enabled", "zookeeperMigrationMode",
 )  # fmt: skip
+_PROVISIONING_CODE: Final = ("command", "args", "preScript", "postScript", "extraProvisioningCommands")
 
 
 def derive(values: ChartValues) -> ChartOutput:
@@ -78,13 +86,34 @@ def derive(values: ChartValues) -> ChartOutput:
         ports.append(bitnami_charts.service_port(values, "external", "external"))
         external += (service for pool in pools if pool.is_broker for service in _external_services(values, pool))
     main = ChartService(bitnami_charts.full_name(values), selector, ports, values.table("service"))
-    return ChartOutput(values.text("namespaceOverride"), [_workload(values, pool) for pool in pools], [main, *external])
+    return ChartOutput(
+        namespace=values.text("namespaceOverride"),
+        workloads=[_workload(values, pool) for pool in pools],
+        services=[main, *external],
+        policies=bitnami_charts.network_policies(values, _admitted_ports(values, pools), since=(28,)),
+    )
+
+
+def _admitted_ports(values: ChartValues, pools: list[PoolSettings]) -> Iterator[int]:
+    """Yield the ports in the chart's NetworkPolicy."""
+    admits_extra = values.is_at_least(_ADMITS_EXTRA_LISTENERS) is not False
+    for listener in (listener for pool in pools for listener in pool.listeners):
+        if admits_extra or listener.port_name in ("client", "interbroker", "controller", "external"):
+            yield int(listener.port.value)
 
 
 def _workload(values: ChartValues, pool: PoolSettings) -> ChartWorkload:
     name, subdomain = pool_names(values, pool.name)
     own_labels = {_COMPONENT: _COMPONENTS[pool.name], "app.kubernetes.io/part-of": "kafka"}
     persistence = f"{pool.name}.persistence.enabled"
+    placement = BitnamiPlacement(
+        values=values,
+        prefix=f"{pool.name}.",
+        selector=bitnami_charts.selector_labels(values) | own_labels,
+        has_budget_since=(29, 1, 2),
+        old_limit="maxUnavailable",
+        has_topology_key_since=(32, 2),
+    )
     return ChartWorkload(
         name=name,
         subdomain=subdomain,
@@ -94,9 +123,29 @@ def _workload(values: ChartValues, pool: PoolSettings) -> ChartWorkload:
         ports={listener.port_name: int(listener.port.value) for listener in pool.listeners},
         data_folder=values.scalar(persistence).with_value("/bitnami/kafka"),
         is_persistent=values.is_on(persistence),
+        pod_sets=placement.pod_sets,
         declared=pool.server(),
-        requests=[unknown_topic(values.chart)] if values.is_on("provisioning.enabled") else [],
+        requests=[*_topics(values)] if values.is_on("provisioning.enabled") else [],
     )
+
+
+def _topics(values: ChartValues) -> Iterator[ApiRequest]:
+    """Yield the topics that the provisioning job creates. Its other commands may create or change any topic."""
+    if any(values.is_on(f"provisioning.{key}") for key in _PROVISIONING_CODE):
+        yield unknown_topic(values.chart)
+        return
+
+    def count(entry: Table, key: str, default_path: str) -> Scalar | None:
+        return entry.scalar(key) if is_on(entry, key) else values.scalar(default_path)
+
+    for entry in tables(values.table("provisioning"), "topics"):
+        topic = DeclaredTopic(
+            name=entry.scalar("name") or values.chart.with_value("${topic}"),
+            partitions=count(entry, "partitions", "provisioning.numPartitions"),
+            replication_factor=count(entry, "replicationFactor", "provisioning.replicationFactor"),
+            configs=strings(entry.table("config")),
+        )
+        yield topic_request(topic)
 
 
 def _external_services(values: ChartValues, pool: PoolSettings) -> Iterator[ChartService]:

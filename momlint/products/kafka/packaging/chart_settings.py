@@ -180,11 +180,11 @@ class PoolSettings:
         keys = ("overrideConfiguration",) if is_current else ("extraConfig", "extraConfigYaml")
         for path in self._paths(*keys, "secretConfig"):
             stated = values.get(path)
-            if isinstance(stated, Scalar):
+            if isinstance(stated, Scalar) and not path.endswith("overrideConfiguration"):
                 for key, value in read_properties(Text(values.filled(stated).value)):
-                    yield key.text, stated.with_value(value.text.strip("\"'") if is_current else value.text)
+                    yield key.text, stated.with_value(value.text)
             else:
-                table = values.table(path)
+                table = values.document(path)
                 for name, entry in table.items():
                     yield (
                         name,

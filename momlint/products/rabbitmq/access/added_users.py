@@ -10,10 +10,10 @@ from momlint.base.access import Access
 from momlint.base.screening import NameTest, read_if_matching
 from momlint.formats.callers import CachedSearch
 from momlint.formats.containers import Container
-from momlint.formats.filesystem import below, files_below, root_of
+from momlint.formats.filesystem import files_below, root_of
 from momlint.products.context import ReaderContext
 
-_DATA_FOLDER: Final = "/var/lib/rabbitmq"
+_DATA_FOLDER: Final = re.compile(r"(?:/var/lib/rabbitmq|/bitnami|/opt/bitnami/rabbitmq)(?:/|$)")
 #: Scripts, manifests, programs and instructions, and files without a suffix.
 _SEARCHED: Final = re.compile(
     r"(?i)[^.]+|.*\.(?:sh|bash|ps1|bat|cmd|mk|ya?ml|json|tf|tofu|j2|tpl|pp|rb|py|go|[jt]s|java|kt|cs|http|md|rst|adoc|txt)"
@@ -38,8 +38,7 @@ def may_add_users(container: Container, context: ReaderContext) -> bool:
 def doubt_about_users(container: Container) -> str:
     """Return why a node may have users from an earlier run, or an empty string if its data does not last."""
     may_keep_data = container.volumes is None or any(
-        volume.is_lasting is not False and below(volume.target, _DATA_FOLDER) is not None
-        for volume in container.volumes
+        volume.is_lasting is not False and _DATA_FOLDER.match(volume.target) for volume in container.volumes
     )
     return f"the data volume of `{container.service.value}` already has that user" if may_keep_data else ""
 

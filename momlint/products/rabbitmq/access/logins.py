@@ -6,6 +6,7 @@ input does not show the answer.
 
 from __future__ import annotations
 
+import base64
 import re
 from typing import Final
 
@@ -14,6 +15,7 @@ from momlint.network.users import User, UserList
 from momlint.products.builder import BrokerBuilder
 from momlint.products.container_files import is_stand_in
 from momlint.products.rabbitmq.access.added_users import doubt_about_users, may_add_users
+from momlint.products.rabbitmq.access.bitnami_user import bitnami_password
 from momlint.products.rabbitmq.model import rabbit
 from momlint.products.rabbitmq.nodes.loading import Loading
 from momlint.products.rabbitmq.nodes.node_config import IMAGE_DEFAULTS, NodeConfig, written_value
@@ -48,9 +50,7 @@ def user_list(broker: BrokerBuilder, config: NodeConfig, loading: Loading) -> Us
         and not config.erlang_sets(_ERLANG_LOGINS)
     )
     is_listed = (
-        config.distribution == "official"
-        and config.is_exhaustive
-        and config.has_plain_entrypoint
+        _has_known_start(config)
         and declared.names <= users.keys() | declared.deleted
         and not server.definitions.partial
     )
@@ -96,24 +96,31 @@ def default_administrator(config: NodeConfig, loading: Loading) -> str | None:
     return next((name for name in _default_user(config, loading) if not unknown_names(name)), None)
 
 
+def _has_known_start(config: NodeConfig) -> bool:
+    """Return whether the input shows all that the image does to the users."""
+    if config.distribution == "official":
+        return config.is_exhaustive and config.has_plain_entrypoint
+    return bitnami_password(config) is not None
+
+
 def _default_name(config: NodeConfig) -> Sourced | None:
     return config.startup.variable("RABBITMQ_DEFAULT_USER") or config.settings.get("default_user")
 
 
 def _default_password(config: NodeConfig) -> Sourced | None:
-    return config.startup.variable("RABBITMQ_DEFAULT_PASS") or config.settings.get("default_pass")
+    initial = config.startup.variable("RABBITMQ_DEFAULT_PASS") or config.settings.get("default_pass")
+    return bitnami_password(config) or initial
 
 
 def _default_user(config: NodeConfig, loading: Loading) -> dict[str, User]:
     """Return the user whom a new node creates. It creates none if it has definitions to load."""
     if loading.replaces_defaults:
         return {}
-    startup, is_official = config.startup, config.distribution == "official"
     name = _default_name(config)
     password = _default_password(config)
     if config.distribution == "bitnami":
-        name = startup.variable("RABBITMQ_USERNAME") or name
-    if not (is_official and config.is_exhaustive and config.has_plain_entrypoint):
+        name = config.startup.variable("RABBITMQ_USERNAME") or name
+    if not _has_known_start(config):
         return {name.value: User()} if name else {}
     text = _deployed(password) if password else _GUEST
     # Whether other ways to load definitions keep the default user depends on the release.
@@ -126,8 +133,14 @@ def _default_user(config: NodeConfig, loading: Loading) -> dict[str, User]:
 
 def _deployed(setting: Sourced) -> str | None:
     """Return the value of a setting, or None if it is a variable, a placeholder or encrypted."""
-    value = written_value(setting)
+    value = setting.value if _is_encoded(setting) else written_value(setting)
     return None if value is None or is_stand_in(value) or value.startswith("encrypted:") else value
+
+
+def _is_encoded(setting: Sourced) -> bool:
+    """Return whether a value is written in Base64, as in the ``data`` of a Secret."""
+    encoded = base64.b64encode(setting.value.encode(errors="replace")).decode()
+    return not unknown_names(setting.value) and written_value(setting._replace(value=encoded)) is not None
 
 
 def _restricted(config: NodeConfig, name: str, user: User) -> User:

@@ -54,6 +54,8 @@ PACKAGING = Packaging(
         layouts={"rabbitmq": ImageLayout("rabbitmq", "/etc/rabbitmq/definitions.json", {".config": "advanced.config"})},
         entrypoints={"rabbitmq": ("/usr/local/bin/docker-entrypoint.sh", "rabbitmq-server")},
         clustered="rabbit",
+        inert_folders={r"bitnami\w*/rabbitmq$": "/opt/bitnami/rabbitmq/plugins"},
+        stock_files=("momlint.products.bitnami_scripts:stock_files",),
     ),
     scripts=Scripts(
         keywords=(

@@ -15,6 +15,7 @@ from momlint.formats.kubernetes.charts.workloads import ChartOutput, ChartServic
 from momlint.formats.kubernetes.model.mappings import build
 from momlint.formats.kubernetes.model.objects import strings, tables
 from momlint.products import bitnami_charts
+from momlint.products.bitnami_placement import BitnamiPlacement
 from momlint.products.rabbitmq.nodes.node_config import PLUGINS_FILE
 from momlint.products.rabbitmq.nodes.node_data import DATA_FOLDER
 from momlint.source.generated import TextBuilder
@@ -30,11 +31,14 @@ DEFAULTS: Final = {
     "clustering.partitionHandling": "autoheal",
     "containerPorts.amqp": "5672",
     "containerPorts.amqpTls": "5671",
+    "containerPorts.dist": "25672",
+    "containerPorts.epmd": "4369",
     "containerPorts.manager": "15672",
     "extraPlugins": "rabbitmq_auth_backend_ldap",
     "loadDefinition.file": "/app/load_definition.json",
     "persistence.enabled": "true",
     "plugins": "rabbitmq_management rabbitmq_peer_discovery_k8s",
+    "podAntiAffinityPreset": "soft",
     "replicaCount": "1",
     "service.managerPortEnabled": "true",
     "service.portEnabled": "true",
@@ -78,6 +82,10 @@ def derive(values: ChartValues) -> ChartOutput:
         secret = values.filled(values.scalar("loadDefinition.existingSecret"))
         volumes.append(build(secret, name="load-definition", secret=build(secret, secretName=secret)))
         mounts.append(build(secret, name="load-definition", mountPath="/app"))
+    selector = bitnami_charts.selector_labels(values)
+    placement = BitnamiPlacement(
+        values=values, prefix="", selector=selector, has_budget_since=(14, 4), old_limit="minAvailable"
+    )
     workload = ChartWorkload(
         name=name,
         subdomain=f"{name}-{values.text('servicenameOverride') or 'headless'}",
@@ -87,14 +95,15 @@ def derive(values: ChartValues) -> ChartOutput:
         ports=ports,
         data_folder=values.scalar("persistence.enabled").with_value(DATA_FOLDER),
         is_persistent=values.is_on("persistence.enabled"),
+        pod_sets=placement.pod_sets,
         container=build(at, env=[*_variables(values)], volumeMounts=[*mounts]),
         volumes=volumes,
         files=files,
     )
-    service = ChartService(
-        name, bitnami_charts.selector_labels(values), [*_service_ports(values)], values.table("service")
-    )
-    return ChartOutput(values.text("namespaceOverride"), [workload], [service], _extra_secrets(values))
+    service = ChartService(name, selector, [*_service_ports(values)], values.table("service"))
+    admitted = (values.number(f"containerPorts.{key}") for key in (*_PORT_NAMES, "dist", "epmd"))
+    policies = bitnami_charts.network_policies(values, admitted, since=(12, 9))
+    return ChartOutput(values.text("namespaceOverride"), [workload], [service], _extra_secrets(values), policies)
 
 
 def _service_ports(values: ChartValues) -> Iterator[Table]:

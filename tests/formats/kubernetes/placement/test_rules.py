@@ -150,8 +150,8 @@ def test_a_values_file_does_not_show_the_name_of_its_release():
 @pytest.mark.parametrize(
     "document",
     [
-        release("rabbitmq", "15.0.0", {"replicaCount": 3, "podAntiAffinityPreset": "hard"}, "bitnami"),
-        release("kafka", "31.0.0", {}, "bitnami"),
+        release("rabbitmq", "15.0.0", {"replicaCount": 3, "affinity": "{{ include 'rules' . }}"}, "bitnami"),
+        release("kafka", "32.x", {"controller": {"topologyKey": ZONE}}, "bitnami"),
         release("nats", "0.19.9", {"cluster": {"enabled": True, "replicas": 3}}),
         release("nats", "1.2.0", nats_values(), valuesFrom=[{"kind": "Secret", "name": "more"}]),
     ],

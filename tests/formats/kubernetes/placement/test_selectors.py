@@ -81,7 +81,6 @@ def test_a_selector_that_misses_is_reported_once(documents):
         [rabbit({"schedulerName": "volcano", **spread({NAME: "other"})})],
         [kafka(), pool("a", pod=spread({"tier": "hot"}), tier="hot")],
         [kafka(cruiseControl={}), pool("a"), budget({"strimzi.io/name": "ferry-cruise-control"})],
-        [release("rabbitmq", "15.0.0", {"replicaCount": 3}, "bitnami"), budget({"app": "bus-rabbitmq"})],
     ],
 )
 def test_other_selectors_are_silent(documents):

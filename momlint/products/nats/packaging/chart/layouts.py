@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from typing import NamedTuple
+from urllib.parse import quote_plus
 
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.formats.kubernetes.model.mappings import build, is_on, merged, pick, section
+from momlint.formats.kubernetes.model.objects import number
 from momlint.formats.kubernetes.model.value_patches import customised
 from momlint.products.nats.packaging.chart.file_store import FileStore, current_file_store, legacy_file_store
 from momlint.source.values import Invalid, Scalar, Table, Value, rewritten
@@ -62,6 +64,7 @@ def current(values: Table, full_name: str, namespace: str, at: Scalar) -> Server
     domain = urls.string("k8sClusterDomain") or "cluster.local"
     replicas = _replicas(config.table("cluster"))
     root = build(at, server_name="<< $SERVER_NAME >>", port=config.table("nats").get("port") or "4222")
+    root = merged(root, _tls(values, "nats"))
     store = current_file_store(values, config.at["jetstream"]) if is_on(config.table("jetstream")) else FileStore()
     for key in (*_PORTS, "jetstream", "resolver"):
         if not is_on(options := config.table(key)):
@@ -72,15 +75,20 @@ def current(values: Table, full_name: str, namespace: str, at: Scalar) -> Server
         )
         if key == "cluster":
             suffix = f"{headless}.{namespace}.svc.{domain}" if is_on(urls, "useFQDN") else headless
-            routes = _routes(key_at, name, replicas, f"{suffix}:{block.string('port')}")
+            credentials = ""
+            if urls.string("user") and urls.string("password"):
+                login = rewritten(pick(urls, "user", "password"), lambda _, text: text._replace(plain=False))
+                block = merged(block, build(key_at, authorization=login))
+                credentials = ":".join(quote_plus(login.string(part), safe="${}") for part in login) + "@"
+            routes = _routes(key_at, credentials + name, replicas, f"{suffix}:{block.string('port')}")
             block = merged(block, build(key_at, routes=routes, no_advertise=options.get("noAdvertise") or "true"))
         elif key == "leafnodes":
             block = merged(block, build(key_at, no_advertise="true"))
         elif key == "jetstream":
             block = merged(block, build(key_at, store_dir=store.folder))
-        if is_on(options.table("tls")):
-            block.put(options.at["tls"], customised(Table(), options.table("tls")))
-        root.put(key_at, customised(block, options))
+        elif key == "websocket" and not is_on(options.table("tls")):
+            block = merged(block, build(key_at, no_tls="true"))
+        root.put(key_at, customised(merged(block, _tls(values, key)), options))
     service = values.table("service").string("name") or full_name
     prefix = config.string("serverNamePrefix")
     return Servers(
@@ -93,6 +101,41 @@ def current(values: Table, full_name: str, namespace: str, at: Scalar) -> Server
         domain=domain,
         file_store=store,
     )
+
+
+def _tls(values: Table, listener: str) -> Table:
+    """Return the ``tls`` entry of a listener, if it has one."""
+    options = section(values, f"config.{listener}.tls")
+    if not is_on(options):
+        return Table()
+    at, files = section(values, f"config.{listener}").at["tls"], {}
+    if options.get("secretName"):
+        folder = options.string("dir").rstrip("/") or f"/etc/nats-certs/{listener}"
+        files["cert_file"] = f"{folder}/{options.string('cert') or 'tls.crt'}"
+        files["key_file"] = f"{folder}/{options.string('key') or 'tls.key'}"
+    if is_on(authority := values.table("tlsCA")):
+        folder = authority.string("dir").rstrip("/") or "/etc/nats-ca-cert"
+        files["ca_file"] = f"{folder}/{authority.string('key') or 'ca.crt'}"
+    return build(at, tls=customised(build(at, **files), options))
+
+
+def service_ports(values: Table) -> dict[int, int]:
+    """Return the server's port for each port of the Service of chart 1.0 and later, or nothing if they are unknown."""
+    service, config = values.table("service"), values.table("config")
+    changes_ports = service.get("patch") or pick(section(service, "merge.spec"), "ports", "clusterIP")
+    if changes_ports or service.string("enabled") == "false":
+        return {}
+    ports = {}
+    for key, default in {"nats": "4222", **_PORTS}.items():
+        entry = section(service, f"ports.{key}")
+        is_exposed = is_on(entry) if "enabled" in entry else key not in ("cluster", "gateway")
+        if is_exposed and (key == "nats" or is_on(config.table(key))):
+            bound = config.table(key).string("port") or default
+            port, target = number(entry.string("port") or bound), number(bound)
+            if port is None or target is None:
+                return {}
+            ports[port] = target
+    return ports
 
 
 def legacy(values: Table, name: str, namespace: str, at: Scalar, chart: str, version: Version) -> Servers:

@@ -6,9 +6,10 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from momlint.formats.kubernetes import BUDGET
+from momlint.formats.kubernetes.charts.workloads import CHART_LABELS
 from momlint.formats.kubernetes.model.mappings import build, is_on, merged, section
 from momlint.formats.kubernetes.model.objects import KubernetesObject, labels
-from momlint.formats.kubernetes.model.pod_sets import UNKNOWN_VALUE, Budget, PodSet, doubt_about
+from momlint.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about
 from momlint.formats.kubernetes.model.value_patches import customised
 from momlint.formats.kubernetes.model.workloads import replica_count
 from momlint.formats.kubernetes.placement.budgets import generated_budget
@@ -17,11 +18,6 @@ from momlint.products.nats.packaging.chart.layouts import Servers
 from momlint.source.values import Invalid, Scalar, Table, Value, text_at, walk
 
 _INSTANCE: Final = "app.kubernetes.io/instance"
-_OTHER_LABELS: Final = {
-    "helm.sh/chart": UNKNOWN_VALUE,
-    "app.kubernetes.io/version": UNKNOWN_VALUE,
-    "app.kubernetes.io/managed-by": "Helm",
-}
 
 
 def pod_sets(
@@ -66,7 +62,7 @@ def pod_sets(
 
 
 def _labels(values: Table, selector: Mapping[str, str]) -> dict[str, str]:
-    return {**labels(section(values, "global.labels")), **selector, **_OTHER_LABELS}
+    return {**labels(section(values, "global.labels")), **selector, **CHART_LABELS}
 
 
 def _template(values: Table, selector: Mapping[str, str], at: Scalar) -> Table:

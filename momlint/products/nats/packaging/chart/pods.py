@@ -18,12 +18,18 @@ from momlint.formats.kubernetes.model.value_patches import customised
 from momlint.products.nats.packaging.chart import layouts
 from momlint.products.nats.packaging.chart.extra_resources import outer_names, read_extra_resources
 from momlint.products.nats.packaging.chart.placement import pod_sets
+from momlint.products.nats.server import WholeConfiguration
 from momlint.source.generated import TextBuilder
-from momlint.source.values import Invalid, Scalar, Table, Value
+from momlint.source.values import Invalid, Scalar, Table, Value, walk
 
 CONFIG = "/etc/nats-config/nats.conf"
 #: The largest number of values in the configuration after patches.
 MAX_VALUES = 50_000
+#: The paths of the values that may change how the server starts, or whose result only Helm knows.
+_UNMODELLED = re.compile(
+    r"(?:container|podTemplate|statefulSet)\.(?:patch|merge\.(?:.*\.)?(?:containers|command|args|ports))\b"
+    r"|(?:config|container|service)\..*\$tplYaml"
+)
 
 
 class NatsRelease(NamedTuple):
@@ -34,12 +40,21 @@ class NatsRelease(NamedTuple):
     values: Table
     chart: str = "nats"
     version: str = ""
+    #: Whether the repository states the release, and has no further values for it.
+    has_all_values: bool = False
 
     @property
     def is_legacy(self) -> bool:
         """Return whether the chart is older than 1.0."""
         major = re.match(r"[\^~=v ]*([0-9]+)\.", self.version)
         return major[1] == "0" if major else "config" not in self.values
+
+    @property
+    def is_whole(self) -> bool:
+        """Return whether the derived configuration has all logins, TLS settings and ports of the rendered one."""
+        if self.is_legacy or not self.has_all_values:
+            return False
+        return not any(_UNMODELLED.match(".".join(path)) for path, _ in walk(self.values))
 
     def servers(self, at: Scalar) -> layouts.Servers:
         """Return the release's servers. Raise `Invalid` for malformed values."""
@@ -71,7 +86,7 @@ def pods_of(release: NatsRelease, owner: KubernetesObject, problems: list[Proble
         "app.kubernetes.io/instance": release.name,
         "app.kubernetes.io/component": "nats",
     }
-    pods = []
+    pods, is_whole = [], release.is_whole
     for index in range(servers.replicas):
         name = f"{servers.name}-{index}"
         pod = Pod(owner, name, "nats", _image(values), {CONFIG: writer.builder}, container=container, spec=spec)
@@ -81,10 +96,13 @@ def pods_of(release: NatsRelease, owner: KubernetesObject, problems: list[Proble
         pod.replica_names, pod.volumes = [name], servers.file_store.volumes
         pod.hosts = [f"{name}.{servers.headless}.{owner.namespace}.svc.{servers.domain}"]
         pod.pod_sets = partial(pod_sets, owner, values, servers, labels, is_legacy=release.is_legacy)
+        pod.declared = WholeConfiguration() if is_whole else None
         # A connection through a Service reaches one replica, and all replicas are alike.
         if not index:
             pod.services = [servers.service, servers.headless, *names]
             pod.labels = labels
+            if is_whole and (ports := layouts.service_ports(values)):
+                pod.service_ports = {servers.service: ports}
         pods.append(pod)
     return pods
 

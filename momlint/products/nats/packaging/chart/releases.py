@@ -6,8 +6,10 @@ from dataclasses import replace
 
 from momlint.formats.kubernetes.charts.releases import release_of
 from momlint.formats.kubernetes.charts.sources import ChartSource, sources_of
+from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.formats.kubernetes.model.objects import KubernetesObject
+from momlint.formats.kubernetes.model.pod_sets import doubt_about
 from momlint.products.nats.packaging.chart.pods import NatsRelease, pods_of
 from momlint.source.values import walk
 
@@ -20,10 +22,26 @@ def read(cluster: KubernetesCluster) -> None:
                 if _is_official(source, resource):
                     name, namespace, values, gaps = release_of(cluster, resource, options)
                     cluster.project.problems += gaps
-                    release = NatsRelease(name, namespace or resource.namespace, values, version=source.version)
                     is_changed = resource.has_unread_change or bool(gaps or resource.spec.get("postRenderers"))
-                    owner = replace(resource, has_unread_change=is_changed)
+                    owner = replace(resource, has_unread_change=is_changed, release=resource)
+                    release = NatsRelease(
+                        name,
+                        namespace or resource.namespace,
+                        values,
+                        version=source.version,
+                        has_all_values=bool(source.version) and _has_all_values(cluster, owner),
+                    )
                     cluster.pods += pods_of(release, owner, cluster.project.problems)
+
+
+def _has_all_values(cluster: KubernetesCluster, release: KubernetesObject) -> bool:
+    """Return whether nothing may add values. The section of a parent chart may get them from the parent's release."""
+    if doubt_about(release):
+        return False
+    if release.operator:
+        return True
+    repository = ManifestRepository(cluster.project.file, cluster.access, cluster.variables, cluster.products)
+    return not any(map(repository.containing, ("HelmRelease", "argoproj.io/", "releases:", "helm_release", "--set")))
 
 
 def _is_official(source: ChartSource, resource: KubernetesObject) -> bool:
