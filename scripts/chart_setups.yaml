@@ -20,6 +20,10 @@ kafka:
   pools:
     values: {listeners.client.protocol: PLAINTEXT, controller.controllerOnly: true, broker.replicaCount: 3}
     client: &consumer {KAFKA_BOOTSTRAP_SERVERS: "bus-kafka:9092", KAFKA_GROUP_ID: till, KAFKA_CONSUMER_TOPIC: fares}
+  more-brokers: {values: {broker.replicaCount: 2}, client: *login}
+  mirrored-image:
+    values: {image: {registry: registry.example.com, repository: mirror/kafka}, global.security.allowInsecureImages: true}
+    client: *login
   load-balancers:
     values:
       externalAccess.enabled: true
@@ -155,5 +159,5 @@ nats:
   wrong-password: {broken: true, majors: *current, values: *accounts, client: &wrong {NATS_URL: "nats://till:pw-other@bus-nats:4222"}}
   old-wrong-password: {broken: true, majors: *old, values: *basic, client: *wrong}
   closed-port: {broken: true, majors: *current, values: {service.ports.nats.enabled: false, config.leafnodes.enabled: true}, client: *nats}
-  no-tls: {broken: true, client: *tls}
+  no-tls: {broken: true, majors: *current, client: *tls}
   wrong-port: {broken: true, client: {NATS_URL: "nats://bus-nats:4223"}}

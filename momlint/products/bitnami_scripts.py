@@ -27,7 +27,7 @@ _LIBRARIES: Final = {"liblog": _LOGGING, "libfile": _LOGGING + _FILES, "libkafka
 
 
 def stock_files(image: str) -> dict[str, str]:
-    """Return the abridged shell libraries of an image by path."""
-    if not re.search(r"(?:^|/)bitnami(?:legacy)?/", image):
+    """Return the abridged shell libraries of an image by path. A private registry may mirror it under its last name."""
+    if not re.search(r"(?:^|/)bitnami(?:legacy)?/|/(?:kafka|rabbitmq)(?:[:@]|$)", image):
         return {}
     return {f"/opt/bitnami/scripts/{name}.sh": code for name, code in _LIBRARIES.items()}

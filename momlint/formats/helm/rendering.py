@@ -13,6 +13,7 @@ from momlint.findings import Problem
 from momlint.formats.filesystem import open_source
 from momlint.formats.helm.charts import TEMPLATE, Chart
 from momlint.formats.helm.dependencies import dependency_release, derived_dependencies, identity_of, stand_ins
+from momlint.formats.helm.generated_passwords import without_generated_passwords
 from momlint.formats.helm.links import has_links, starts_broker, values_text
 from momlint.formats.helm.release_values import value_layers
 from momlint.formats.helm.releases import PASS_VALUES, HelmChartRelease
@@ -85,7 +86,8 @@ def _template(
     ]
     files |= {f"chart/{path}": text.encode() for path, text in stand_ins(chart)}
     words = [re.sub("[\0\ud800-\udfff]", "\ufffd", word) for word in command]
-    return run(words, files | {f"chart/{path}": data for path, data in contents.items()})
+    files |= {f"chart/{path}": data for path, data in contents.items()}
+    return without_generated_passwords(run(words, files), [*files.values(), *map(str.encode, words)])
 
 
 def _encoded(layer: Scalar | Table, at: Scalar) -> bytes:

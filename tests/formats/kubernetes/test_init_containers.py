@@ -43,8 +43,7 @@ def deploy(broker, stores, **client):
     write({"bus.yaml": dump(broker, service, *stores, till, namespace="works")})
 
 
-def kafka(script, earlier=(), port=9092):
-    image = "bitnamilegacy/kafka:4.0.0"
+def kafka(script, earlier=(), port=9092, image="bitnamilegacy/kafka:4.0.0", **environment):
     init = {
         "name": "prepare",
         "image": image,
@@ -62,8 +61,8 @@ def kafka(script, earlier=(), port=9092):
         "subPath": "server.properties",
     }
     pod = {"initContainers": [*earlier, init], "volumes": volumes}
-    cluster_id = variables(KAFKA_CLUSTER_ID="q1Sh9ISiaRzwGINzRvyQ2A")
-    broker = workload("bus", {"app": "bus"}, pod, replicas=3, image=image, env=cluster_id, volumeMounts=[config])
+    settings = variables(KAFKA_CLUSTER_ID="q1Sh9ISiaRzwGINzRvyQ2A", **environment)
+    broker = workload("bus", {"app": "bus"}, pod, replicas=3, image=image, env=settings, volumeMounts=[config])
     store = resource("ConfigMap", "bus", data={"server.properties": PROPERTIES})
     deploy(broker, [store], KAFKA_BOOTSTRAP_SERVERS=f"bus:{port}")
     return codes(check())
@@ -88,6 +87,23 @@ def test_a_setting_is_missing_only_if_no_command_may_add_it(script, expected):
 
 def test_a_client_is_checked_against_the_prepared_file():
     assert kafka(SET_ID, port=9099) == ["MOM808 error"]
+
+
+def test_a_mirrored_image_reads_the_prepared_file():
+    assert kafka(SET_ID, image="registry.example.com/mirror/kafka:4.0.0") == []
+
+
+def test_a_variable_may_override_the_prepared_file():
+    assert kafka("", KAFKA_CFG_NODE_ID="1") == []
+
+
+def test_a_service_may_lead_to_two_pools_of_a_rendered_chart():
+    labels = {f"app.kubernetes.io/{key}": "bus" for key in ("instance", "name", "part-of")}
+    labels |= {"app": "bus", "helm.sh/chart": "bus-1.0.0"}
+    settings = variables(KAFKA_CFG_LISTENERS="PLAINTEXT://:9092", KAFKA_CFG_ZOOKEEPER_CONNECT="zk.example.com:2181")
+    first, second = (workload(name, labels | {"pool": name}, image="bitnami/kafka:3.9", env=settings) for name in "ab")
+    deploy(first, [second], KAFKA_BOOTSTRAP_SERVERS="bus:9092")
+    assert [entry.outcome for entry in check().verdict.census if entry.name == "till"] == ["checked"]
 
 
 def test_an_empty_volume_has_no_file_unless_another_container_may_fill_it():

@@ -48,8 +48,11 @@ class PodSelection:
         return [pod for pod in pods if not (pod.owner.has_namespace and service.has_namespace)]
 
 
-def _group_of(pod: Pod) -> KubernetesObject:
+def _group_of(pod: Pod) -> object:
     """Return a pod's workload. The workloads of one release form one cluster, so they count as one."""
+    whole = [pod.labels.get(f"app.kubernetes.io/{key}") for key in ("instance", "name", "part-of")]
+    if pod.owner.kind == "StatefulSet" and "helm.sh/chart" in pod.labels and all(whole):
+        return pod.owner.namespace, pod.image, *whole  # The pools of a rendered chart.
     return pod.owner.release or pod.owner
 
 

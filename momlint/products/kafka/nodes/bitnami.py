@@ -84,6 +84,8 @@ def add_variables(broker: BrokerBuilder, server: KafkaServer, container: Contain
     """Add the settings of the variables, unless the script uses the file at the path `mounted_file` as it is."""
     is_current = server.version.at_least(*_CURRENT_SCRIPT)
     if mounted_file == BITNAMI.final_file or (mounted_file and is_current):
+        if container.is_prepared:
+            _doubt_overridden(broker, server, container)
         return
     written = {name: value for name, value in container.environment.items() if name.startswith("KAFKA_")}
     for value in written.values():
@@ -91,8 +93,7 @@ def add_variables(broker: BrokerBuilder, server: KafkaServer, container: Contain
     variables = with_aliases({name: stated(value, name) for name, value in written.items()}, server.version)
     for name, setting in variables.items():
         if name.startswith(_PREFIX) and setting.text != "":
-            key = name.removeprefix(_PREFIX).lower().replace("_", ".")
-            server.values[re.sub(r"sasl\.(?=ssl|plaintext)", "sasl_", key)] = setting
+            server.values[_key_of(name)] = setting
     if server.defaults is None:
         return
     unknown = [*_unknown_defaults(server)]
@@ -100,6 +101,18 @@ def add_variables(broker: BrokerBuilder, server: KafkaServer, container: Contain
     mounts = (*container.paths, *(mount.value for mount in container.opaque))
     if is_current and not any(path.endswith("/kafka_jaas.conf") for path in mounts):
         _add_logins(server, variables)
+
+
+def _key_of(variable: str) -> str:
+    return re.sub(r"sasl\.(?=ssl|plaintext)", "sasl_", variable.removeprefix(_PREFIX).lower().replace("_", "."))
+
+
+def _doubt_overridden(broker: BrokerBuilder, server: KafkaServer, container: Container) -> None:
+    """Make a setting unknown if a variable differs from a writable file. The build of the image decides which wins."""
+    for name, value in container.environment.items():
+        if name.startswith(_PREFIX) and value.value != server.get(_key_of(name)).text:
+            broker.at(value)
+            server.values[_key_of(name)] = stated(value, name).as_unknown()
 
 
 def _unknown_defaults(server: KafkaServer) -> Iterator[str]:

@@ -299,14 +299,15 @@ def image_of(container: Container) -> KafkaImage | None:
     """Return the server image that a container runs, on any registry."""
     repository = container.repository
     named = next((image for image in _IMAGES if re.search(rf"(?:^|/)(?:{image.repositories})$", repository)), None)
-    if named or "kafka" not in container.image_name:
+    if (named and named is not OTHER) or "kafka" not in container.image_name:
         return named
-    # A custom build keeps the paths of its base image.
+    # A custom build or a mirrored image keeps the paths of its base image.
     paths = {*container.paths, *(mount.value for mount in container.opaque)}
-    for image in _IMAGES:
+    bases = (BITNAMI,) if named else _IMAGES
+    for image in bases:
         if not paths.isdisjoint(image.base_files):
             return OTHER._replace(prefix=image.prefix, base_files=image.base_files)
-    return None
+    return named
 
 
 def version_of(container: Container, image: KafkaImage | None) -> Version:
