@@ -159,12 +159,12 @@ def _is_local_only(config: NodeConfig, name: str) -> bool | None:
     if stated and stated != "true":
         return False if stated == "false" else None
     if name != _GUEST:
-        # The Bitnami image restricts its default user in some releases.
+        # The Bitnami image restricts its default user in some releases, if it writes the configuration.
         default = config.startup.variable("RABBITMQ_USERNAME", "RABBITMQ_DEFAULT_USER")
         may_be_restricted = config.distribution == "bitnami" and name == (default.value if default else "user")
         if stated:
             return True
-        return None if may_be_restricted else False
+        return None if may_be_restricted and bitnami_password(config) is None else False
     is_known = config.distribution == "official" and config.is_shown and config.has_plain_entrypoint
     if not is_known or config.startup.variable("RABBITMQ_CONFIG_FILES"):
         return None
