@@ -65,7 +65,7 @@ def assemble(
     connect(cluster, services, {exposure for manifest in manifests for exposure in manifest.exposures})
     add_missed_pods(cluster, services, coverage.brokers)
     project.services += services.values()
-    project.policies = [*project.policies, *applied_policies(resources)]
+    project.policies = applied_policies([*dict.fromkeys((*resources, *cluster.resources))])
     run_adapters(cluster)
     for manifest in manifests:
         project.texts[manifest.file] = manifest.source.text

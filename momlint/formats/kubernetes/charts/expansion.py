@@ -19,7 +19,6 @@ from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.formats.kubernetes.model.mappings import build, merged, pick, section
 from momlint.formats.kubernetes.model.objects import KubernetesObject, store_of
 from momlint.formats.kubernetes.model.workloads import pods_of
-from momlint.formats.kubernetes.policies.reading import applied_policies
 from momlint.formats.model import Project
 from momlint.formats.packaging import DerivedChart
 from momlint.source.values import Invalid, Scalar, Table, walk
@@ -57,7 +56,6 @@ def with_derived_charts(cluster: KubernetesCluster) -> KubernetesCluster:
                 project.unread.append(
                     cause.of(resource.name.value, source.chart, products.distributions.of_chart(chart.name))
                 )
-    project.policies = applied_policies(objects)
     expanded = KubernetesCluster([*cluster.resources, *objects], project, cluster.access, cluster.variables, products)
     expanded.pods, expanded.used = pods, cluster.used
     return expanded
