@@ -287,11 +287,15 @@ def _unrendered(
                 )
             )
     projects = projects_of(chart.file, installations, repository) or [Project(chart.file)]
+    only_wraps = all(dependency.is_derived for dependency in chart.required) and not any(
+        path.startswith("templates/") for path in chart.files
+    )
     for project in projects:
         project.texts = {chart.file: chart.name.source.text} | project.texts
-        project.problems.append(
-            with_effect(chart.name.problem(phrase("chart-not-rendered"), NOT_RENDERED.advice), effect)
-        )
+        if unread or project.unread or not (only_wraps and project.services):
+            project.problems.append(
+                with_effect(chart.name.problem(phrase("chart-not-rendered"), NOT_RENDERED.advice), effect)
+            )
         project.unread += unread
     return projects
 

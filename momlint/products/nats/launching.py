@@ -15,10 +15,11 @@ from momlint.products.container_files import may_change_files
 from momlint.products.context import ReaderContext
 from momlint.products.executable_launch import Program, options, report_environment, start
 from momlint.products.nats import NATS
+from momlint.products.nats.declared import WholeConfiguration
 from momlint.products.nats.jetstream.hosting import hosting_of
 from momlint.products.nats.prerequisites import state_prerequisites, variable_prerequisites
 from momlint.products.nats.reader import read_server
-from momlint.products.nats.server import NatsLaunch, WholeConfiguration, server_of
+from momlint.products.nats.server import NatsLaunch, server_of
 from momlint.products.nats.start_faults import command_faults
 from momlint.products.nats.streams import read_streams
 from momlint.products.nats.syntax import References, read_conf

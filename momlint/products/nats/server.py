@@ -97,10 +97,6 @@ class Url:
     block: Map
 
 
-class WholeConfiguration(NamedTuple):
-    """In `Container.declared`, says that a configuration from a chart's values has all its logins and TLS settings."""
-
-
 class NatsLaunch(NamedTuple):
     """How a server gets its settings."""
 

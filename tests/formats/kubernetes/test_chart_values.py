@@ -156,3 +156,16 @@ def test_a_dependency_without_values_is_checked_or_named(chart, version, origin,
     if values is not None:
         write({"bus/values.yaml": values})
     assert {entry.outcome for entry in check().verdict.census} == {"unread" if chart == "nats" else "checked"}
+
+
+def test_only_a_parent_with_templates_may_add_a_policy():
+    dependency = {"name": "rabbitmq", "version": "16.0.0", "repository": "https://charts.example/bitnami"}
+    service = {"extraPorts": [{"name": "mqtt", "port": 1883, "targetPort": 1883}]}
+    save("bus/Chart.yaml", {"apiVersion": "v2", "name": "bus", "version": "1.0.0", "dependencies": [dependency]})
+    save("bus/values.yaml", {"rabbitmq": {"extraPlugins": "rabbitmq_mqtt", "service": service}})
+    address = {"name": "MQTT_URL", "value": "mqtt://user:${PASSWORD}@bus-rabbitmq:1883"}
+    save("till.yaml", workload("till", {"app": "till"}, image="example/till:1", env=[address]))
+    write({"up.sh": "helm install bus ./bus --namespace works\n"})
+    assert codes(check()) == REFUSED
+    write({"bus/templates/more.yaml": "{{ .Values.more }}\n"})
+    assert "MOM808 error" not in codes(check())

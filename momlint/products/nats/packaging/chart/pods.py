@@ -15,10 +15,10 @@ from momlint.formats.kubernetes.model.cluster import Pod
 from momlint.formats.kubernetes.model.mappings import build, merged
 from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.formats.kubernetes.model.value_patches import customised
+from momlint.products.nats.declared import WholeConfiguration
 from momlint.products.nats.packaging.chart import layouts
 from momlint.products.nats.packaging.chart.extra_resources import outer_names, read_extra_resources
 from momlint.products.nats.packaging.chart.placement import pod_sets
-from momlint.products.nats.server import WholeConfiguration
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, Value, walk
 
