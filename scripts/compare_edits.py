@@ -5,6 +5,7 @@ that the file already has. `compare` runs only momlint on such a file. It exits 
 false proof outside a named assumption. `run` does both for a deployment that you wrote.
 
 `spring` and `dotnet` edit a client. For them, `compare` exits with 1 for a false error or a client that disappears.
+`kubernetes` edits manifests, and runs a control plane instead of brokers.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from tests.brokers.edits.client_container import CLIENT
 from tests.brokers.edits.comparison import FAULTS, Result, alarms, check, classify, describe, exits_with_1
 from tests.brokers.edits.records import Deployment, append_record, read_records
 
-_PRODUCTS = ("artemis", "dotnet", "kafka", "mosquitto", "nats", "rabbitmq", "spring")
+_PRODUCTS = ("artemis", "dotnet", "kafka", "kubernetes", "mosquitto", "nats", "rabbitmq", "spring")
 _DISAGREEMENTS = FAULTS | {Result.ASSUMED}
 _AGREEMENTS = frozenset({Result.AGREED_ARRIVED, Result.AGREED_LOST})
 

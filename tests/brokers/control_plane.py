@@ -35,13 +35,12 @@ _REQUIREMENTS = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "
 
 
 class Endpoint(NamedTuple):
-    """A port of a Service leads to `target_port` of a pod. The pod has a DNS name of its own if it has a `hostname`."""
+    """A port of a Service leads to `target_port` of a pod."""
 
     pod: str
     port: int
     target_port: int
     protocol: str
-    hostname: str | None
 
 
 @contextmanager
@@ -72,7 +71,7 @@ class ControlPlane:
         resource = self._resource(path, kind)
         if resource is None:
             return f"the server has no kind {kind} in {version}"
-        metadata = manifest.get("metadata") or {}
+        metadata = manifest["metadata"] if isinstance(manifest.get("metadata"), dict) else {}
         if resource["namespaced"]:
             namespace = str(metadata.get("namespace") or "default")
             if refusal := self._create_namespace(namespace):
@@ -159,10 +158,24 @@ class ControlPlane:
     def endpoints(self, name: str, namespace: str = "default") -> set[Endpoint]:
         """Return the ready endpoints of a Service."""
         service = self._ask("GET", f"{_CORE}/namespaces/{namespace}/services/{name}")
+        numbers = {port.get("name", ""): port["port"] for port in service["spec"].get("ports", [])}
+        return {
+            Endpoint(address["targetRef"]["name"], numbers[port["name"]], port["port"], port["protocol"])
+            for address, ports in self._addresses_of(service)
+            for port in ports
+        }
+
+    def host_names(self, name: str, namespace: str = "default") -> set[str]:
+        """Return the hosts that have a DNS name below that of a Service."""
+        service = self._ask("GET", f"{_CORE}/namespaces/{namespace}/services/{name}")
+        return {address["hostname"] for address, _ in self._addresses_of(service) if "hostname" in address}
+
+    def _addresses_of(self, service: Manifest) -> list[tuple[Manifest, list[Manifest]]]:
+        """Return each ready entry of a Service's EndpointSlices, with its ports."""
         spec = service["spec"]
         if not spec.get("selector") or spec["type"] == "ExternalName":
-            return set()
-        selected = self._ready_pods(namespace, {"matchLabels": spec["selector"]})
+            return []
+        selected = self._ready_pods(service["metadata"]["namespace"], {"matchLabels": spec["selector"]})
 
         def listed() -> list[tuple[Manifest, list[Manifest]]]:
             return [
@@ -174,18 +187,7 @@ class ControlPlane:
             ]
 
         self._programs.wait_until(lambda: selected <= {endpoint["targetRef"]["uid"] for endpoint, _ in listed()})
-        numbers = {port.get("name", ""): port["port"] for port in spec.get("ports", [])}
-        return {
-            Endpoint(
-                pod=endpoint["targetRef"]["name"],
-                port=numbers[port["name"]],
-                target_port=port["port"],
-                protocol=port["protocol"],
-                hostname=endpoint.get("hostname"),
-            )
-            for endpoint, ports in listed()
-            for port in ports
-        }
+        return listed()
 
     def _advance(self) -> bool:
         """Do the work of the kubelets and the garbage collector. Return whether nothing is left to wait for."""

@@ -57,4 +57,5 @@ def test_a_service_leads_only_to_the_named_ports_that_exist(plane):
     ports = [{"name": "a", "port": 1, "targetPort": "client"}, {"name": "b", "port": 2, "targetPort": "other"}]
     service = manifest("v1", "Service", selector={"app": "bus"}, ports=ports)
     start(plane, workload(replicas=1, serviceName="bus"), service)
-    assert plane.endpoints("bus") == {Endpoint("bus-0", 1, 4222, "TCP", "bus-0")}
+    assert plane.endpoints("bus") == {Endpoint("bus-0", 1, 4222, "TCP")}
+    assert plane.host_names("bus") == {"bus-0"}

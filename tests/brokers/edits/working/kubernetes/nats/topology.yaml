@@ -1,0 +1,7 @@
+momlint: 1
+deployment: deploy
+topics:
+  fares: {publishers: [till], subscribers: [till]}
+failures:
+  tolerate: {machines: 1, zones: 1, drains: 1}
+  domains: {machines: 6, zones: 3}
