@@ -21,6 +21,13 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from tests.brokers.edits.client_comparison import ClientResult, client_results
 from tests.brokers.edits.client_container import CLIENT
 from tests.brokers.edits.comparison import FAULTS, Result, alarms, check, classify, describe, exits_with_1
+from tests.brokers.edits.kubernetes import EDITED
+from tests.brokers.edits.kubernetes_comparison import (
+    MANIFEST_AGREEMENTS,
+    MANIFEST_FAULTS,
+    ManifestResult,
+    manifest_result,
+)
 from tests.brokers.edits.records import Deployment, append_record, read_records
 
 _PRODUCTS = ("artemis", "dotnet", "kafka", "kubernetes", "mosquitto", "nats", "rabbitmq", "spring")
@@ -43,6 +50,8 @@ def compare(records: Path, seeds: list[int] | None, *, verbose: bool) -> int:
     """Print each disagreement and the number of each result."""
     if any(f"{CLIENT}/Dockerfile" in deployment.files for deployment, _ in read_records(records)):
         return compare_clients(records, seeds, verbose=verbose)
+    if any(EDITED in deployment.files for deployment, _ in read_records(records)):
+        return compare_manifests(records, seeds, verbose=verbose)
     counts: Counter[Result] = Counter()
     exits: Counter[tuple[str, bool]] = Counter()
     for deployment, observation in read_records(records):
@@ -81,6 +90,23 @@ def compare_clients(records: Path, seeds: list[int] | None, *, verbose: bool) ->
     if breaking := caught + counts[ClientResult.MISSED]:
         print(f"an error or warning for {caught} of {breaking} breaking edits ({caught / breaking:.0%})")
     return int(counts[ClientResult.FALSE_ERROR] + counts[ClientResult.DISAPPEARED] > 0)
+
+
+def compare_manifests(records: Path, seeds: list[int] | None, *, verbose: bool) -> int:
+    """Print a line for each disagreement with the control plane, and the number of each result."""
+    counts: Counter[ManifestResult] = Counter()
+    for deployment, observation in read_records(records):
+        if seeds is None or deployment.seed in seeds:
+            report = check(deployment)
+            result = manifest_result(deployment, observation, report)
+            counts[result] += 1
+            if verbose or result not in MANIFEST_AGREEMENTS:
+                found = next((f"{finding.code} {finding.message}" for finding in alarms(report)), report.verdict.status)
+                evidence = f"momlint: {found}; Kubernetes: {' '.join(observation.log)[:200]}"
+                print(f"{result}: seed {deployment.seed} ({deployment.base}): {deployment.edit} [{evidence}]")
+    for result in ManifestResult:
+        print(f"{counts[result]:5} {result}")
+    return int(any(counts[result] for result in MANIFEST_FAULTS))
 
 
 def run(product: str, folder: Path) -> int:

@@ -127,6 +127,10 @@ class Service(Placement):
     placed: PlacedPods | None = None
     #: Only the comparison of two revisions reads this.
     definition: ServiceDefinition | None = field(default=None, compare=False, repr=False)
+    #: The objects that the broker needs, and that Kubernetes refuses or lacks. Each problem comes with any doubt.
+    refusals: Sequence[tuple[Problem, str]] = ()
+    #: The key of a field that may keep Kubernetes from running the broker, and that momlint does not check.
+    unchecked_field: Scalar | None = None
 
     def shares_volume(self, other: Service) -> bool:
         """Return whether both services can write to some file, also if one mounts only a part of the volume."""

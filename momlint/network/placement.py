@@ -97,7 +97,8 @@ class _Renamer:
         return tuple(name for pod, name in self._names.items() if pod in wanted)
 
     def _affinity(self, rule: AffinityRule) -> AffinityRule:
-        return rule._replace(owners=self._members(rule.owners), matched=self._members(rule.matched))
+        owners, matched = self._members(rule.owners), self._members(rule.matched)
+        return rule._replace(owners=owners, matched=matched, other_pods=len(rule.matched) - len(matched))
 
     def _spread(self, rule: SpreadRule) -> SpreadRule:
         owners, matched = self._members(rule.owners), self._members(rule.matched)

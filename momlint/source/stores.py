@@ -163,6 +163,8 @@ class AffinityRule(NamedTuple):
     owners: tuple[str, ...]
     matched: tuple[str, ...]
     location: Location
+    #: The number of matched pods that are not members.
+    other_pods: int = 0
 
 
 class SpreadRule(NamedTuple):

@@ -73,6 +73,7 @@ class Programs:
         self._connection.request(method, path, None if body is None else json.dumps(body), headers)
         response = self._connection.getresponse()
         text = response.read().decode()
+        assert response.status != http.client.GATEWAY_TIMEOUT, text
         is_json = response.headers.get_content_type() == "application/json"
         return Answer(response.status, json.loads(text) if is_json else {"message": text})
 

@@ -9,10 +9,11 @@ from collections.abc import Collection
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.analysers.stores.domain_query import DOMAIN_OF_LABEL, DomainOutage, DomainQuery, MemberPools
+from momlint.analysers.stores.domain_query import DOMAIN_OF_LABEL, DomainOutage, DomainQuery, DomainRules, MemberPools
 from momlint.analysers.stores.layouts import StoppingLayout, fewest_domains, stopping_layout
 from momlint.base.phrasing import counted, phrase
 from momlint.source.stores import (
+    AffinityRule,
     Cluster,
     DisruptionBudget,
     DomainKind,
@@ -220,6 +221,25 @@ def _unschedulable(cluster: Cluster, pools: MemberPools, stated: DomainOutage) -
         if count is not None and needed > max(count, rules.named):
             why = phrase("too-few-domains", needed=counted(needed, kind), stated=count)
             return _unknown(why, cluster.location, f"add {kind}s and update `domains`, or relax the placement rules")
+        if count is not None and (crowding := _crowding_rule(cluster, pools, kind, rules._replace(fewest=count))):
+            advice = f"select only the members, or add a {kind} and update `domains`"
+            return _unknown(phrase("no-domain-for-other-pods", kind=kind), crowding.location, advice)
+    return None
+
+
+def _crowding_rule(cluster: Cluster, pools: MemberPools, kind: DomainKind, rules: DomainRules) -> AffinityRule | None:
+    """Return an anti-affinity term that leaves no domain for the other pods that it selects.
+
+    Whichever pod comes last stays pending, and that can be a member.
+    """
+    others = len(pools.sizes)
+    for rule in (cluster.placement or Placement()).anti_affinities:
+        if rule.domain == kind and rule.other_pods:
+            apart = [(pool, others) for pool, names in enumerate(pools.names) if names[0] in rule.owners]
+            with_others = rules._replace(pins=(*rules.pins, None), apart=(*rules.apart, *apart))
+            needed = domains_for((*pools.sizes, 1), with_others)
+            if needed is None or needed > max(rules.fewest, rules.named):
+                return rule
     return None
 
 
@@ -236,8 +256,11 @@ def _after_drains(cluster: Cluster, store: Store, outage: DomainOutage) -> Domai
             hook = DisruptionBudget("", members, 1, StoreSetting(rules.stop_hook))
             cluster = cluster._replace(placement=rules._replace(budgets=(hook,)))
             assumed += ["stop-hook", *apart.assumed]
-    result = _searched(MemberPools(cluster, store), outage)
+    pools = MemberPools(cluster, store)
+    result = _searched(pools, outage)
     if result.failure is not None:
         return result
+    if pending := _unschedulable(cluster, pools, outage):
+        return pending
     # An unknown budget may also block the drain.
     return unknown_rule(cluster, store, outage) or result._replace(assumed=tuple(assumed))

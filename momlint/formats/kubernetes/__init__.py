@@ -4,7 +4,7 @@ This module recognises manifests. Start with `projects`, which groups the files.
 
 - `model` defines the objects, and `discovery` searches the repository.
 - `charts` expands the releases of known charts, and `parsing` reads manifests.
-- `policies`, `addresses`, `pods` and `placement` each read one aspect of a workload.
+- `policies`, `addresses`, `pods`, `admission` and `placement` each read one aspect of a workload.
 - `building` converts a set of objects to a project.
 - `commands`, `rendering`, `kustomize` and `groups` decide which objects are applied together.
 """

@@ -15,7 +15,7 @@ from momlint.base.phrasing import reason_of
 from momlint.base.read_cache import Parsed, caching, once_per_run
 from momlint.base.variable_scopes import variables_for
 from momlint.base.versions import CURRENT, Version
-from momlint.checks.certainty import doubted, stops_broker
+from momlint.checks.certainty import doubted, graded, stops_broker
 from momlint.findings import Problem
 from momlint.formats.containers import Container
 from momlint.formats.filesystem import ContainerFiles
@@ -37,6 +37,7 @@ from momlint.products.registry import is_cluster_server
 from momlint.products.workloads import as_started, as_written
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
 from momlint.source.gaps import Gap
+from momlint.source.values import Scalar
 
 #: Grouping stores what it has parsed here, so that the check of the same run need not parse it again. The key of a
 #: project is its package. The key of a broker is its file and sibling fragments, or its package and service.
@@ -155,6 +156,10 @@ def read_service(
     )
     for fault in project.start_faults:
         broker = _with_start_fault(broker, fault)
+    if service.unchecked_field:
+        broker, at = _located(broker, service.unchecked_field)
+        assumed = Prerequisite(at, "Kubernetes accepts the fields that momlint does not check, and runs the pod", None)
+        broker = replace(broker, prerequisites=(*broker.prerequisites, assumed))
     return broker
 
 
@@ -162,19 +167,26 @@ def _added_problems(service: Service, broker: Broker) -> list[Problem]:
     """Return the problems of a service, except for the faults that the broker's reader has found too."""
     found = {(problem.code, problem.file, problem.span) for problem in broker.problems if not isinstance(problem, Gap)}
     problems = [problem for problem in service.problems if (problem.code, problem.file, problem.span) not in found]
+    problems += (graded(problem, doubt) for problem, doubt in service.refusals)
     if is_cluster_server(broker.kind):  # `_as_server` has turned its gaps into unknown facts.
         return [problem for problem in problems if not isinstance(problem, Gap)]
     return problems
 
 
-def _with_start_fault(broker: Broker, fault: StartFault) -> Broker:
-    source, start, end = fault.at.source, fault.at.span.start, fault.at.span.end
+def _located(broker: Broker, value: Scalar) -> tuple[Broker, At]:
+    """Return a broker that has the file of a value among its texts, and the value's location."""
+    source, (start, end) = value.source, value.span
     files = [file for file, _ in broker.texts]
     if source.file not in files:
         files.append(source.file)
         broker = replace(broker, texts=(*broker.texts, (source.file, source.text)))
+    return broker, At(start.line - 1, start.column - 1, end.line - 1, end.column - 1, text=files.index(source.file))
+
+
+def _with_start_fault(broker: Broker, fault: StartFault) -> Broker:
+    broker, at = _located(broker, fault.at)
     prerequisite = Prerequisite(
-        at=At(start.line - 1, start.column - 1, end.line - 1, end.column - 1, text=files.index(source.file)),
+        at=at,
         subject=fault.need,
         is_met=False,
         fault=fault.fault,

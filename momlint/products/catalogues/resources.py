@@ -6,34 +6,32 @@ An API version is *retired* if the kind has a later one. No newer operator can t
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Fix, Problem
+from momlint.formats.kubernetes.admission.refusals import (
+    NOT_A_STRING,
+    STAND_IN,
+    Refusal,
+    is_excerpt,
+    is_final,
+    is_placeholder,
+    is_template_tag,
+    lacks,
+    missing,
+)
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.formats.unlisted import unlisted_key
 from momlint.products.catalogues import Definition, ValueType, catalogue_of
 from momlint.products.catalogues.checking import MAX_FAULTS, expectation, misspelt_name, misspelt_names, nearest_name
 from momlint.products.catalogues.nesting import keys_below
-from momlint.products.refused_resources import (
-    Refusal,
-    is_excerpt,
-    is_final,
-    is_placeholder,
-    lacks,
-    missing,
-    refusal_problems,
-)
+from momlint.products.refused_resources import refusal_problems
 from momlint.source.values import Scalar, Table, Value
 
-#: Text that a script may replace, such as ``REPLICAS`` or ``%size%``.
-_STAND_IN: Final = re.compile(r"[A-Z][A-Z0-9_-]{2,}|[#%@_<(].*|(?i:.*(?:xx|change.?me|replace|placeholder).*)")
-#: Unquoted text that YAML does not read as a string.
-_NOT_A_STRING: Final = re.compile(r"true|false|-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?")
 #: An unknown field below this level cannot add a link. ``KIND.spec.FIELD`` has the level 1.
 _DEEPEST_GAP: Final = 2
 
@@ -88,7 +86,7 @@ class _Walk:
                 self.visit(item, f"{name}[]", first_key)
         elif isinstance(value, Table) and "object" in kinds:
             self._mapping(value, name, key)
-        elif not _is_template_tag(value):
+        elif not is_template_tag(value):
             self._invalid(key, name, f"write {expectation(definition.types)}")
 
     def _mapping(self, table: Table, name: str, key: Scalar) -> None:
@@ -152,7 +150,7 @@ class _Walk:
             return
         choices = [choice for kind in types for choice in kind.choices]
         is_near = nearest_name(text, choices) is not None
-        if is_placeholder(text) or (_STAND_IN.fullmatch(text) and not is_near):
+        if is_placeholder(text) or (STAND_IN.fullmatch(text) and not is_near):
             return
         may_be_new = bool(choices) and not (is_near or self._is_retired)
         self._invalid(value, name, f"write {expectation(types)}", "a newer operator accepts it" if may_be_new else "")
@@ -162,18 +160,11 @@ class _Walk:
             return  # Substitution or rendering has lost the quotes.
         if not value.plain and "string" not in kinds:
             self._invalid(value, name, "remove the quotes")
-        elif value.plain and kinds == {"string"} and _NOT_A_STRING.fullmatch(value.value):
+        elif value.plain and kinds == {"string"} and NOT_A_STRING.fullmatch(value.value):
             self._invalid(value, name, "put the value in quotes")
 
     def _invalid(self, at: Scalar, name: str, advice: str, doubt: str = "") -> None:
         self.refusals.append(Refusal(at, phrase("field-invalid", field=_shown(name)), advice, doubt))
-
-
-def _is_template_tag(value: Table | list[Value]) -> bool:
-    """Return whether a collection is how YAML reads a tag such as ``{name}`` or ``[[ name ]]``."""
-    if isinstance(value, list):
-        return len(value) == 1 and isinstance(value[0], list)
-    return [*value.values()] == [None] or any(map(is_placeholder, value))
 
 
 def _shown(name: str) -> str:

@@ -64,6 +64,10 @@ def assemble(
     name_services(services)
     connect(cluster, services, {exposure for manifest in manifests for exposure in manifest.exposures})
     add_missed_pods(cluster, services, coverage.brokers)
+    if coverage.brokers:
+        from momlint.formats.kubernetes.admission.brokers import review_brokers
+
+        review_brokers(cluster, services, coverage.brokers)
     project.services += services.values()
     project.policies = applied_policies([*dict.fromkeys((*resources, *cluster.resources))])
     run_adapters(cluster)

@@ -68,6 +68,8 @@ class PodSet:
     are_members: bool = True
     #: Why its rules and further labels are unknown, as a clause.
     doubt: str = ""
+    #: Why the rules in `spec` may not reach the pods, as a clause.
+    scheduling_doubt: str = ""
 
     def id_of(self, pod: str) -> str:
         """Return a name for one of the pods that is unique in the project."""

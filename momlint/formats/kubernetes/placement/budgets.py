@@ -10,6 +10,7 @@ from math import ceil
 
 from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes import BUDGET
+from momlint.formats.kubernetes.admission.review import Review, has_removed_version, review_budget
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about, located
@@ -32,6 +33,8 @@ class BudgetReader:
 
     def __init__(self, cluster: KubernetesCluster, rules: Mapping[PodSet, PodRules], index: PodIndex) -> None:
         self._cluster, self._rules, self._index = cluster, rules, index
+        #: The budgets that select no pod, with their selectors and the sets that they may be meant for.
+        self._idle: list[tuple[KubernetesObject, Selector, Sequence[PodSet]]] = []
 
     def read(self) -> None:
         """Read the generated budgets, those of the project and those beside it."""
@@ -49,6 +52,8 @@ class BudgetReader:
             self._add(budget._replace(doubt=budget.doubt or doubt), owners)
         for budget in written:
             self._add(budget, self._concerned(budget.resource))
+        for resource, selector, concerned in self._idle:
+            self._miss(resource, selector, concerned)
         for pod_set in self._rules:
             files = (self._index.neighbours.unparsed(f"kind: {BUDGET}", name) for name in pod_set.cluster_names)
             if file := next(filter(None, files), ""):
@@ -116,12 +121,19 @@ class BudgetReader:
 
     def _resolve(self, budget: Budget, concerned: Sequence[PodSet]) -> None:
         resource = budget.resource
+        review = review_budget(resource)
+        if review.refusals or review.misspelt:
+            self._refused(resource, review, concerned)
+            return
         selector, scope = _selector(resource), partial(share_namespace, resource)
         is_generated = bool(budget.advice)
         matches = self._index.listed(selector, scope) if is_generated else self._index.select(selector, scope)
         selected = self._brokers(matches)
         if matches.is_empty:
-            self._miss(resource, selector or (), concerned)
+            self._idle.append((resource, selector or (), concerned))
+        elif has_removed_version(resource):
+            reason = f"Kubernetes 1.25 and later refuse a budget of the API version `{resource.api_version}`"
+            self._unknown(selected, resource.name, reason, "write `apiVersion: policy/v1`")
         elif matches.doubt:
             self._unknown(selected, resource.name, matches.doubt)
         elif selected:
@@ -135,6 +147,25 @@ class BudgetReader:
             for pod_set in selected:
                 self._rules[pod_set].budgets.append(rule)
 
+    def _refused(self, resource: KubernetesObject, review: Review, concerned: Sequence[PodSet]) -> None:
+        """Leave out a budget that the API server refuses. Whether it refuses a misspelt field depends on the client."""
+        name = resource.name.value
+        if review.refusals:
+            refusal = review.refusals[0]
+            at, reason, advice = refusal.at, f"Kubernetes refuses the budget `{name}`: {refusal.why}", refusal.advice
+        else:
+            at, meant = review.misspelt[0]
+            reason, advice = f"the budget `{name}` has the unknown field `{at.value}`", f"did you mean `{meant}`?"
+        self._keep_text(at)
+        self._unknown(concerned, at, reason, advice)
+
+    def _is_for_other_pool(self, selector: Selector, pod_set: PodSet) -> bool:
+        """Return whether the pods have a written budget, and a selector adds or varies one of their labels."""
+        wanted = [term for term in selector if term.operator == "In"]
+        unmatched = [term for term in wanted if pod_set.labels.get(term.key) not in term.values]
+        is_protected = any(not budget.is_generated for budget in self._rules[pod_set].budgets)
+        return is_protected and len(unmatched) == 1 < len(wanted)
+
     def _miss(self, resource: KubernetesObject, selector: Selector, concerned: Sequence[PodSet]) -> None:
         """Report a budget that selects no pod, if it is meant for a cluster."""
         name, at = resource.name.value, resource.spec.at.get("selector", resource.name)
@@ -143,6 +174,7 @@ class BudgetReader:
             for pod_set in concerned
             if pod_set.are_members and not pod_set.doubt and names_cluster([name, *wanted_values(selector)], pod_set)
             if not names_other_workload(selector, pod_set, self._index)
+            and not self._is_for_other_pool(selector, pod_set)
         ]
         if not meant or any(term.operator == UNREADABLE for term in selector):
             return
@@ -151,7 +183,7 @@ class BudgetReader:
             self._weak(pod_set, at, f"the budget `{name}` selects no pod")
         closest = max(meant, key=lambda pod_set: len(pod_set.cluster_names[0]))
         advice = f"set `selector: {selector_text(closest.selector)}`"
-        if any(other.resource is not resource for other in closest.budgets):
+        if self._rules[closest].budgets or any(other.resource is not resource for other in closest.budgets):
             advice = "remove this budget, because the pods get one already and a second one would block every drain"
         elif added := sorted(key for key, value in resource.common_labels.items() if closest.labels.get(key) != value):
             advice = f"give the pods the label `{added[0]}`, which Kustomize adds to this selector"

@@ -8,6 +8,8 @@ from collections.abc import Mapping, Sequence
 
 from momlint.formats.containers import MAX_REPLICAS
 from momlint.formats.kubernetes import WORKLOADS
+from momlint.formats.kubernetes.admission.brokers import add_review
+from momlint.formats.kubernetes.admission.review import review_rules
 from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
 from momlint.formats.kubernetes.model.objects import KubernetesObject
@@ -61,6 +63,10 @@ def add_placement(
         # The pools of a cluster may share a template, and then have the same problems.
         problems = {(found.file, found.span): found for pod_set in sets[owner] for found in rules[pod_set].problems}
         services[pods[0]].problems += problems.values()
+        for pod_set in sets[owner]:
+            if owner.kind not in WORKLOADS and not (pod_set.doubt or pod_set.scheduling_doubt):
+                review = review_rules(pod_set.spec, pod_set.at)
+                add_review(cluster, owner, review, [services[pod] for pod in pods])
 
 
 def _pod_sets(pods: Sequence[Pod], names: Mapping[Pod, Sequence[str]]) -> Sequence[PodSet]:
@@ -95,7 +101,7 @@ def _read(cluster: KubernetesCluster, rules: Mapping[PodSet, PodRules], neighbou
             own.unknowns.append(pod_set.note(ALL_ASPECTS, pod_set.at, pod_set.doubt))
             continue
         own.weak_rules += (pod_set.note(SCHEDULING, at, reason) for at, reason in pod_set.ignored_rules)
-        if doubt := _scheduling_doubt(pod_set, neighbours):
+        if doubt := pod_set.scheduling_doubt or _scheduling_doubt(pod_set, neighbours):
             own.unknowns.append(pod_set.note(SCHEDULING, pod_set.spec.at.get("schedulerName", pod_set.at), doubt))
         else:
             scheduled.append(own)

@@ -102,7 +102,7 @@ class TermReader:
         key, selector = _topology_key(self._checked(constraint, *_SPREAD_FIELDS)), self._selector(constraint)
         matches = self._index.select(selector, partial(share_namespace, self._pods.owner))
         at = constraint.at.get("labelSelector", key)
-        action = constraint.scalar("whenUnsatisfiable") or key.with_value("DoNotSchedule")
+        action = constraint.scalar("whenUnsatisfiable") or key.with_value("")
         if action.value not in ("DoNotSchedule", "ScheduleAnyway"):
             raise Invalid(action, "`whenUnsatisfiable` is neither `DoNotSchedule` nor `ScheduleAnyway`")
         is_hard = action.value == "DoNotSchedule"
@@ -110,6 +110,8 @@ class TermReader:
             self._warn(phrase("spread-constraint"), at, selector, is_hard=is_hard)
         if self._pods not in matches.pods and self._pods not in matches.possible:
             self._weak(key, at, "the spread constraint does not select the pods that have it")
+        elif not selector:
+            self._weak(key, at, "the scheduler counts no pods for an empty selector")
         elif not is_hard:
             self._weak(key, action, "`ScheduleAnyway` is only a preference")
         elif matches.doubt:

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.versions import CURRENT, Version, parse_version
 from momlint.formats.kubernetes.addresses.claims import addresses_in
+from momlint.formats.kubernetes.admission.refusals import switch_at
 from momlint.formats.kubernetes.model.cluster import Pod
 from momlint.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.products.kafka.model.acls import Authoriser, is_unknown
@@ -24,7 +25,6 @@ from momlint.products.kafka.packaging.strimzi_fields import (
 )
 from momlint.products.kafka.packaging.strimzi_listeners import ROUTED
 from momlint.products.kafka.packaging.strimzi_placement import pod_sets
-from momlint.products.refused_resources import switch_at
 from momlint.source.stores import Coordinator, DataFolder, Racks, StoreSetting
 from momlint.source.values import YAML_BOOLEANS, Scalar, Table, text_at, walk
 

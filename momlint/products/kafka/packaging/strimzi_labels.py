@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.formats.containers import ApiRequest
+from momlint.formats.kubernetes.admission.refusals import is_test_data
 from momlint.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
 from momlint.formats.kubernetes.discovery.misspelt_clusters import meant_cluster
 from momlint.formats.kubernetes.discovery.repository import environment_of, words_of
@@ -17,7 +18,6 @@ from momlint.products.kafka.model.acls import is_unknown
 from momlint.products.kafka.model.declared import STRAYS, TOPICS, USERS
 from momlint.products.kafka.nodes.entity_operators import nearness
 from momlint.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, GROUP, cluster_name, stated, table_at
-from momlint.products.refused_resources import is_test_data
 from momlint.source.values import Scalar, Table, folder_of, text_at
 
 _KINDS: Final = {"KafkaTopic": TOPICS, "KafkaUser": USERS}

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.formats.kubernetes.admission.refusals import Refusal, is_placeholder, lacks, missing, switch_at
 from momlint.products.kafka.packaging.strimzi_fields import stated, table_at, tables_at
-from momlint.products.refused_resources import Refusal, is_placeholder, lacks, missing, switch_at
 from momlint.source.values import Table, text_at
 
 #: The ports of the metrics and of JMX. The schema refuses the ports below 9092.

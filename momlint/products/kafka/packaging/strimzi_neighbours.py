@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
+from momlint.formats.kubernetes.admission.refusals import is_built, is_final, is_placeholder
 from momlint.formats.kubernetes.discovery.inventory import ListedObject, inventory_of, listed_elsewhere
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.products.kafka.nodes.entity_operators import nearness
 from momlint.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, GROUP, cluster_name, table_at
-from momlint.products.refused_resources import is_built, is_final, is_placeholder
 from momlint.source.values import folder_of, text_at
 
 

@@ -17,7 +17,7 @@ from momlint.formats.kubernetes.model.workloads import POD_NAME, replica_count
 from momlint.formats.kubernetes.placement.budgets import generated_budget
 from momlint.products.kafka.model.declared import DeclaredCluster, DeclaredMember
 from momlint.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, annotation
-from momlint.source.values import Table
+from momlint.source.values import Table, text_at
 
 _NAME: Final = "strimzi.io/name"
 _POOL: Final = "strimzi.io/pool-name"
@@ -32,6 +32,8 @@ _COMPONENTS: Final = {
 }
 #: The operator's variable, and the value of its chart.
 _BUDGET_SWITCHES: Final = ("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", "generatePodDisruptionBudget")
+#: The Kafka releases that Strimzi supports both before and from 0.49.
+_AROUND_0_49: Final = ("4.0.0", "4.1.0")
 _RULES: Final = ("affinity", "topologySpreadConstraints", "schedulerName")
 
 
@@ -58,11 +60,18 @@ def _nodes(kafka: KubernetesObject, pool: KubernetesObject | None, members: Sequ
     name, first = kafka.name.value, members[0]
     pool_name = pool.name.value if pool else "kafka"
     template, place = section(kafka.spec, "kafka.template.pod"), f"`spec.kafka.template.pod` of `{name}`"
-    replaced = Table()
-    if pool and (not template or pool.spec.table("template").get("pod") is not None):
+    replaced, scheduling_doubt = Table(), ""
+    own_template = pool.spec.get("template") if pool else None
+    has_own_pod = isinstance(own_template, Table) and own_template.get("pod") is not None
+    inherits = own_template is None or (not has_own_pod and _merges_templates(kafka, pool or kafka))
+    reason = f"the pool `{pool_name}` has its own `template.pod`, which replaces this one"
+    if not has_own_pod:
+        reason = f"before Strimzi 0.49, any `template` of the pool `{pool_name}` replaces that of the cluster"
+    if pool and (not template or inherits is False):
         replaced = pick(template, "affinity", "topologySpreadConstraints")
         template, place = section(pool.spec, "template.pod"), f"`spec.template.pod` of the pool `{pool_name}`"
-    reason = f"the pool `{pool_name}` has its own `template.pod`, which replaces this one"
+    elif inherits is None and pick(template, *_RULES):
+        scheduling_doubt = reason
     own_labels = {
         _POOL: pool_name,
         "strimzi.io/broker-role": str(first.is_broker).lower(),
@@ -82,7 +91,20 @@ def _nodes(kafka: KubernetesObject, pool: KubernetesObject | None, members: Sequ
         spread_place=place,
         ignored_rules=[(at, reason) for key, at in replaced.at.items() if key not in template],
         doubt=doubt_about(kafka, pool or kafka),
+        scheduling_doubt=scheduling_doubt,
     )
+
+
+def _merges_templates(kafka: KubernetesObject, pool: KubernetesObject) -> bool | None:
+    """Return whether the operator is 0.49 or later, which merges templates by property. None means unknown."""
+    if kafka.api_version.endswith("/v1") or pool.api_version.endswith("/v1"):
+        return True
+    version = text_at(kafka.spec, "kafka", "version")
+    if version.startswith("3.") or (not version and "zookeeper" in kafka.spec):
+        return False
+    if version in _AROUND_0_49 or not re.fullmatch(r"\d+\.\d+\.\d+", version):
+        return None
+    return True
 
 
 def _components(kafka: KubernetesObject, *, uses_zookeeper: bool) -> Iterator[PodSet]:

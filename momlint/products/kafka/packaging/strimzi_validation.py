@@ -10,6 +10,15 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.findings import Problem
+from momlint.formats.kubernetes.admission.refusals import (
+    Refusal,
+    is_built,
+    is_excerpt,
+    is_final,
+    is_placeholder,
+    lacks,
+    missing,
+)
 from momlint.formats.kubernetes.discovery.inventory import inventory_of
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.formats.kubernetes.model.objects import KubernetesObject, number
@@ -31,15 +40,6 @@ from momlint.products.kafka.packaging.strimzi_fields import (
 from momlint.products.kafka.packaging.strimzi_listeners import listener_refusals
 from momlint.products.kafka.packaging.strimzi_neighbours import may_have_other_pools, namesake_files, pool_clashes
 from momlint.products.kafka.packaging.strimzi_topics import is_applied
-from momlint.products.refused_resources import (
-    Refusal,
-    is_built,
-    is_excerpt,
-    is_final,
-    is_placeholder,
-    lacks,
-    missing,
-)
 from momlint.source.values import Scalar, Table, text_at
 
 #: The settings that may not exceed the number of brokers, even if no client needs their topic.

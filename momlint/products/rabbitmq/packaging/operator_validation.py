@@ -10,11 +10,11 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
+from momlint.formats.kubernetes.admission.refusals import Refusal, lacks, missing, switch_at
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.products.catalogues.resources import resource_problems
 from momlint.products.rabbitmq.packaging.cluster_references import GROUP
-from momlint.products.refused_resources import Refusal, lacks, missing, switch_at
 from momlint.source.values import Table, Value, text_at
 
 _DEFAULT_PARTITIONS: Final = 3

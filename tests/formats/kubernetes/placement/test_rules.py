@@ -134,7 +134,9 @@ def test_zookeeper_has_the_label_of_its_cluster():
 
 @pytest.mark.parametrize("is_release", [False, True])
 def test_the_nats_chart_supplies_the_selector_of_a_spread_constraint(is_release):
-    values = nats_values(podTemplate={"topologySpreadConstraints": {HOST: {"maxSkew": 1}}})
+    values = nats_values(
+        podTemplate={"topologySpreadConstraints": {HOST: {"maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}}}
+    )
     save("deploy/values.yaml", release("nats", "1.2.0", values) if is_release else values)
     (rule,) = placement().spreads
     assert (rule.domain, len(rule.matched), rule.other_pods) == ("machine", 3, 0)
