@@ -30,6 +30,7 @@ _GENERATED = (
     (_CORE, "pods"),
     (_CORE, "persistentvolumeclaims"),
     _SLICES,
+    (_CORE, "events"),
 )
 _REQUIREMENTS = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "DoesNotExist": "!{}"}
 

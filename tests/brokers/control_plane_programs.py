@@ -141,7 +141,8 @@ class Programs:
             f"--service-account-key-file={key}",
             f"--service-account-signing-key-file={key}",
             "--service-account-issuer=test",
-            "--service-cluster-ip-range=10.96.0.0/16",
+            # The server tries every address before it refuses a Service without a name.
+            "--service-cluster-ip-range=10.96.0.0/26",
             "--allow-privileged",
             "--enable-priority-and-fairness=false",
             # Each of these waits for a controller that does not run.
