@@ -12,7 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.spelling import is_near
 from momlint.formats.allow_lists import allow_lists
+from momlint.formats.kubernetes.admission import shapes
 
 KUBERNETES = {
     "workload": "DeploymentSpec StatefulSetSpec DaemonSetSpec ReplicaSetSpec ReplicationControllerSpec "
@@ -63,6 +65,24 @@ def test_kubernetes_fields(section):
     for kind in KUBERNETES[section].split():
         (node,) = (node for name, node in definitions.items() if name.endswith(f".v1.{kind}"))
         assert [*unclassified(allow_lists("kubernetes"), section, node, definitions)] == []
+
+
+def mistaken_fields(type_name, node, definitions):
+    """Yield each validated field that does not exist, and each real field that would count as a misspelling."""
+    fields, real = shapes.schema().mappings.get(type_name, {}), properties(node, definitions)
+    yield from fields.keys() - real.keys()
+    yield from (key for key in real.keys() - fields.keys() if any(is_near(key, field, 1) for field in fields))
+    for field in fields.keys() & real.keys():
+        yield from mistaken_fields(fields[field].rstrip("[]!"), real[field], definitions)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", shapes.schema().versions)
+def test_validated_kubernetes_fields(kind):
+    root = schema("kubernetes_validate/*/v*-local/_definitions.json")
+    definitions = root.get("definitions") or root["$defs"]
+    (node,) = (node for name, node in definitions.items() if name.endswith(f".v1.{kind}"))
+    assert [*mistaken_fields(kind, node, definitions)] == []
 
 
 @pytest.mark.parametrize("section", ["top", *COMPOSE])
