@@ -11,7 +11,7 @@ why: >-
   Kafka starts with a setting that it does not know, because a plugin may read it. A misspelt setting therefore has no
   effect, and neither has one that the broker's release has removed. momlint reports an unknown name only if it differs
   from a known one in its case, in its separators or by one typing error.
-  Kubernetes drops an unknown field of a custom resource, or refuses the resource under strict validation. Strimzi
+  Kubernetes drops an unknown field of a resource, or refuses the resource under strict validation. Strimzi
   ignores the Kafka settings that it manages itself.
 remedy: >-
   Correct the name, or remove the setting. Check its value first, because the broker has used the default so far.

@@ -70,7 +70,8 @@ def test_kubernetes_fields(section):
 def mistaken_fields(type_name, node, definitions):
     """Yield each validated field that does not exist, and each real field that would count as a misspelling."""
     fields, real = shapes.schema().mappings.get(type_name, {}), properties(node, definitions)
-    yield from fields.keys() - real.keys()
+    if real:  # A mapping of quantities has no fixed fields.
+        yield from fields.keys() - real.keys()
     yield from (key for key in real.keys() - fields.keys() if any(is_near(key, field, 1) for field in fields))
     for field in fields.keys() & real.keys():
         yield from mistaken_fields(fields[field].rstrip("[]!"), real[field], definitions)

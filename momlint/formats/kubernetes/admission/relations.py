@@ -48,7 +48,8 @@ def _matches(term: SelectorTerm, labels: Mapping[str, str]) -> bool:
 def _undefined_volumes(workload: KubernetesObject) -> Iterator[Refusal]:
     spec = pod_spec(workload)
     names = {volume.string("name") for volume in tables(spec, "volumes")}
-    names |= {text_at(claim, "metadata", "name") for claim in tables(workload.spec, "volumeClaimTemplates")}
+    if workload.kind == "StatefulSet":
+        names |= {text_at(claim, "metadata", "name") for claim in tables(workload.spec, "volumeClaimTemplates")}
     if "" in names or is_template_tag(spec) or is_template_tag(workload.spec) or any(map(may_be_replaced, names)):
         return
     for container in (*tables(spec, "containers"), *tables(spec, "initContainers")):
