@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.formats.kubernetes import WORKLOADS
-from momlint.formats.kubernetes.addresses.member_names import add_missing_names
 from momlint.formats.kubernetes.addresses.networks import PodSelection
+from momlint.formats.kubernetes.admission.member_names import add_missing_names
 from momlint.formats.kubernetes.admission.refusals import doubted_refusals, is_excerpt
 from momlint.formats.kubernetes.admission.review import Review, review_object
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod

@@ -10,7 +10,9 @@ from math import ceil
 
 from momlint.base.phrasing import phrase
 from momlint.formats.kubernetes import BUDGET
-from momlint.formats.kubernetes.admission.review import Review, has_removed_version, review_budget
+from momlint.formats.kubernetes.admission.refusals import Refusal
+from momlint.formats.kubernetes.admission.review import has_removed_version, review_budget
+from momlint.formats.kubernetes.admission.shapes import schema
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.formats.kubernetes.model.pod_sets import Budget, PodSet, doubt_about, located
@@ -121,19 +123,15 @@ class BudgetReader:
 
     def _resolve(self, budget: Budget, concerned: Sequence[PodSet]) -> None:
         resource = budget.resource
-        review = review_budget(resource)
-        if review.refusals or review.misspelt:
-            self._refused(resource, review, concerned)
-            return
         selector, scope = _selector(resource), partial(share_namespace, resource)
         is_generated = bool(budget.advice)
         matches = self._index.listed(selector, scope) if is_generated else self._index.select(selector, scope)
         selected = self._brokers(matches)
         if matches.is_empty:
             self._idle.append((resource, selector or (), concerned))
-        elif has_removed_version(resource):
-            reason = f"Kubernetes 1.25 and later refuse a budget of the API version `{resource.api_version}`"
-            self._unknown(selected, resource.name, reason, "write `apiVersion: policy/v1`")
+        elif selected and (refusal := _refusal(resource)):
+            self._keep_text(refusal.at)
+            self._unknown(selected, refusal.at, refusal.why, refusal.advice)
         elif matches.doubt:
             self._unknown(selected, resource.name, matches.doubt)
         elif selected:
@@ -146,18 +144,6 @@ class BudgetReader:
             self._keep_text(at)
             for pod_set in selected:
                 self._rules[pod_set].budgets.append(rule)
-
-    def _refused(self, resource: KubernetesObject, review: Review, concerned: Sequence[PodSet]) -> None:
-        """Leave out a budget that the API server refuses. Whether it refuses a misspelt field depends on the client."""
-        name = resource.name.value
-        if review.refusals:
-            refusal = review.refusals[0]
-            at, reason, advice = refusal.at, f"Kubernetes refuses the budget `{name}`: {refusal.why}", refusal.advice
-        else:
-            at, meant = review.misspelt[0]
-            reason, advice = f"the budget `{name}` has the unknown field `{at.value}`", f"did you mean `{meant}`?"
-        self._keep_text(at)
-        self._unknown(concerned, at, reason, advice)
 
     def _is_for_other_pool(self, selector: Selector, pod_set: PodSet) -> bool:
         """Return whether the pods have a written budget, and a selector adds or varies one of their labels."""
@@ -213,6 +199,22 @@ def _selector(budget: KubernetesObject) -> Selector | None:
         return None
     selector = read_selector(budget.spec.table("selector"), budget.common_labels)
     return None if not selector and budget.api_version == "policy/v1beta1" else selector
+
+
+def _refusal(budget: KubernetesObject) -> Refusal | None:
+    """Return why the API server may refuse a budget. Whether it refuses an unknown field depends on the client."""
+    if has_removed_version(budget):
+        why = f"Kubernetes 1.25 and later refuse a budget of the API version `{budget.api_version}`"
+        return Refusal(budget.body.scalar("apiVersion") or budget.name, why, "write `apiVersion: policy/v1`")
+    review, name = review_budget(budget), budget.name.value
+    if review.refusals:
+        return review.refusals[0]._replace(why=f"Kubernetes refuses the budget `{name}`: {review.refusals[0].why}")
+    unknown_keys = [at for at, _ in review.misspelt]
+    unknown_keys += (budget.spec.at[key] for key in budget.spec if key not in schema().mappings["BudgetSpec"])
+    if unknown_keys:
+        why = f"the budget `{name}` has the unknown field `{unknown_keys[0].value[:80]}`"
+        return Refusal(unknown_keys[0], why, "correct or remove the field")
+    return None
 
 
 def _evictions(budget: KubernetesObject, matches: Matches) -> tuple[Scalar, int]:
