@@ -19,6 +19,7 @@ REFUSED = [
     ("kafka", "20Gi", "20GB", "such as `10Gi`"),
     ("nats", "          whenUnsatisfiable: DoNotSchedule\n", "", "`whenUnsatisfiable` is missing"),
     ("nats", "DoNotSchedule", "ScheduleAnyway", "`minDomains` needs"),
+    ("nats", "protocol: TCP", "protocol: HTTP", "write `TCP` or"),
     ("rabbitmq", "type: NodePort", "type: ClusterIP", "`nodePort` needs"),
     ("rabbitmq", "apps/v1", "v1", "write `apiVersion: apps/v1`"),
 ]

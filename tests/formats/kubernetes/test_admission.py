@@ -58,6 +58,10 @@ def test_an_unchecked_field_is_a_named_assumption(old, new):
     assert (report.verdict.status, codes(report), assumes_start(report)) == (Status.PROVED, [], True)
 
 
+def test_a_workload_without_a_namespace_has_its_names_in_that_of_its_service():
+    assert codes(report_on(edited("kafka", "{name: bus, namespace: works}", "{name: bus}"))) == []
+
+
 def test_a_misspelt_field_is_one_warning():
     (finding,) = report_on(edited("rabbitmq", "replicas", "replica")).findings
     assert (finding.code, finding.help) == ("MOM840", "did you mean `replicas`?")

@@ -82,6 +82,7 @@ def connect(cluster: KubernetesCluster, services: Mapping[Pod, Service], exposur
                 hosts = {_group_of(pod): _expose(resource, pod, services[pod]) for pod in selection.of(resource)}
                 for pod in selection.replicas(resource):
                     services[pod].balanced |= hosts[_group_of(pod)]
+                    _name_below(resource, pod, services[pod])
                     if selector(resource).keys().isdisjoint((POD_NAME, POD_INDEX)):
                         _share(resource, pod, services[pod], hosts[_group_of(pod)])
     for route in cluster.of_kind(*ROUTES):
@@ -143,6 +144,13 @@ def _name_pod(pod: Pod, service: Service, file: str, products: Products) -> None
         _add(service, network, [f"{hint.lower()}/" for hint in hints])
     if pod.hostname:
         service.extra_hosts = {pod.hostname: pod_names[0] if pod_names else "localhost", **service.extra_hosts}
+
+
+def _name_below(resource: KubernetesObject, pod: Pod, service: Service) -> None:
+    """Give a pod without a namespace its own names in the namespace of the Service that is its subdomain."""
+    if not pod.owner.has_namespace and pod.hostname and pod.subdomain == resource.name.value:
+        for name in (*pod.hosts, f"{pod.hostname}.{pod.subdomain}"):
+            _add_name(service, name, resource.namespace)
 
 
 def _add(service: Service, network: str, names: Iterable[str]) -> None:

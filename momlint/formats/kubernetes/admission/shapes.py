@@ -140,8 +140,7 @@ class ShapeCheck:
         if value.plain and _AMBIGUOUS.fullmatch(text) and not _has_certain_type(text, kind):
             self.unchecked.append(key)
         elif not (fits_string or fits_literal):
-            resembles_choice = any(text.lower() == name.lower() or is_near(text, name, 1) for name in kind.choices)
-            if may_be_replaced(text) and not resembles_choice:
+            if may_be_replaced(text) and not _resembles_choice(text, kind.choices):
                 self.unchecked.append(key)
             else:
                 self._invalid(value, key, kind.advice)
@@ -162,6 +161,13 @@ def _is_absent(value: Value, field_type: str) -> bool:
     if isinstance(value, Scalar) and (kind := schema().scalars.get(type_name)):
         return not value.value and bool(kind.pattern or kind.choices)
     return value is None or (value == [] and type_name.endswith("[]"))
+
+
+def _resembles_choice(text: str, choices: Sequence[str]) -> bool:
+    """Return whether a text misspells a choice, or is an abbreviation among others, as ``HTTP`` is beside ``TCP``."""
+    if re.fullmatch("[A-Z]{3,4}", text) and any(map(str.isupper, choices)):
+        return True
+    return any(text.lower() == choice.lower() or is_near(text, choice, 1) for choice in choices)
 
 
 def _is_template(value: Scalar | Table | list[Value]) -> bool:
