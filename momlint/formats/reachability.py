@@ -11,6 +11,9 @@ from momlint.base.records import NamedTuple, dataclass
 from momlint.findings import Related
 from momlint.source.values import Scalar
 
+#: The other protocols of a Service's port. The name of a port has no capitals, so it is never one of these.
+NOT_TCP = ("UDP", "SCTP")
+
 
 class Namespace(NamedTuple):
     """The namespace of a Kubernetes object. One that is not stated is chosen when the object is applied."""

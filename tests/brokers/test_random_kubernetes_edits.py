@@ -24,7 +24,7 @@ def test_the_api_server_refuses(plane, case):
 
 @pytest.mark.parametrize("case", UNPROVED)
 def test_a_requirement_fails(plane, case):
-    assert {"start", "join", "zones", "drains"}.intersection(observe_on(plane, edited(*case[:3])).failed)
+    assert {"start", "connect", "join", "zones", "drains"}.intersection(observe_on(plane, edited(*case[:3])).failed)
 
 
 @pytest.mark.exhaustive(10)

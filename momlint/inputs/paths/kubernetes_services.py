@@ -13,7 +13,7 @@ from momlint.base.phrasing import listed, phrase
 from momlint.formats.kubernetes.addresses.surroundings import Surroundings
 from momlint.formats.kubernetes.policies.advice import flow
 from momlint.formats.kubernetes.policies.selectors import is_automatic
-from momlint.formats.reachability import MissedPod, related
+from momlint.formats.reachability import NOT_TCP, MissedPod, related
 from momlint.inputs.paths.ends import PackagedBroker, PackagedEnd, broken_connection
 from momlint.inputs.paths.network_policies import MAY_BE_CLOSED, NetworkPolicies
 from momlint.inputs.paths.repository import Repository
@@ -105,6 +105,9 @@ def _missing_port(target: PackagedBroker, host: str, port: int | None) -> Networ
     name = target.placement.missing_ports.get((host.rstrip("."), port or 0))
     if name is None or target.placement.pod is None:
         return None
+    if name.value in NOT_TCP:
+        message, setting = phrase("port-not-forwarded", host=host, port=port), related(name, "the caller uses TCP")
+        return NetworkPath(is_open=False, reason=message, advice="set `protocol: TCP`", settings=(setting,))
     declared = listed(sorted(target.placement.pod.ports))
     label = f"the pod has the ports {declared}" if declared else "the pod has no named port"
     message = phrase("target-port-missing", host=host, name=name.value, broker=target.name)

@@ -29,6 +29,7 @@ UNPROVED = [
     ("kafka", "maxUnavailable: 1", 'maxUnavailable: "1"', "refuses the budget"),
     ("kafka", "key: app, operator: In, values: [bus]", "key: team, operator: Exists", "also selects other pods"),
     ("kafka", "{name: members,", "{name: headless,", "no Service `members`"),
+    ("kafka", "targetPort: client", "protocol: UDP", "does not forward port 9092"),
     ("nats", "serviceName: members", "serviceName: bus", "not their `serviceName`"),
     ("nats", "labelSelector: {matchLabels: {app: bus}}", "labelSelector: {}", "may share a zone"),
 ]

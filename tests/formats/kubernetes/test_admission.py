@@ -62,6 +62,11 @@ def test_a_workload_without_a_namespace_has_its_names_in_that_of_its_service():
     assert codes(report_on(edited("kafka", "{name: bus, namespace: works}", "{name: bus}"))) == []
 
 
+def test_a_config_map_outside_the_repository_may_complete_kafkas_settings():
+    report = report_on(edited("kafka", "{name: settings}", "{name: elsewhere}"))
+    assert report.verdict.status is Status.INCOMPLETE
+
+
 def test_a_misspelt_field_is_one_warning():
     (finding,) = report_on(edited("rabbitmq", "replicas", "replica")).findings
     assert (finding.code, finding.help) == ("MOM840", "did you mean `replicas`?")

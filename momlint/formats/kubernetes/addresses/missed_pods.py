@@ -15,7 +15,7 @@ from momlint.formats.kubernetes.model.workloads import pod_labels, selector
 from momlint.formats.kubernetes.policies.pods import creator_of
 from momlint.formats.kubernetes.policies.reading import is_dns_label, is_label_key, is_label_value
 from momlint.formats.model import Service
-from momlint.formats.reachability import Creator, MissedPod
+from momlint.formats.reachability import NOT_TCP, Creator, MissedPod
 from momlint.source.values import Scalar
 
 _SUFFIXES = ("-svc", "-service", "-headless")
@@ -92,12 +92,13 @@ def _missed(resource: KubernetesObject, pod: Pod) -> MissedPod:
 def _add_missing_ports(
     cluster: KubernetesCluster, resource: KubernetesObject, selected: Sequence[Pod], services: Mapping[Pod, Service]
 ) -> None:
-    """Record the named target ports that no selected pod has. Kubernetes gives such a port no endpoint."""
+    """Record the named target ports that no selected pod has, and the ports without TCP. Neither has an endpoint."""
     identities = [services[pod].pod for pod in selected]
     if not all(pod and pod.creator is Creator.WORKLOAD and all(map(is_dns_label, pod.ports)) for pod in identities):
         return
     declared = {name for pod in identities if pod for name, (protocol, _) in pod.ports.items() if protocol == "TCP"}
     missing = {port: target for port, target in _named_targets(resource) if target.value not in declared}
+    missing |= _without_tcp(resource)
     # A headless Service resolves to the pod's own address, and maps no port.
     if not missing or resource.spec.string("clusterIP") == "None" or _selects_others(cluster, resource, selected):
         return
@@ -114,6 +115,17 @@ def _named_targets(resource: KubernetesObject) -> Iterator[tuple[int, Scalar]]:
         is_named = target is not None and number(target.value) is None and is_dns_label(target.value)
         if port and target and is_named and entry.string("protocol") in ("", "TCP"):
             yield port, target
+
+
+def _without_tcp(resource: KubernetesObject) -> dict[int, Scalar]:
+    """Return the ``protocol`` of each port, if a Service has no TCP port. `forwarded_ports` covers the other cases."""
+    protocols = {}
+    for entry in tables(resource.spec, "ports"):
+        port, protocol = number(entry.string("port")), entry.scalar("protocol")
+        if port is None or protocol is None or protocol.value not in NOT_TCP:
+            return {}
+        protocols[port] = protocol
+    return protocols
 
 
 def _selects_others(cluster: KubernetesCluster, resource: KubernetesObject, selected: Sequence[Pod]) -> bool:

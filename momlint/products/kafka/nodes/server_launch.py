@@ -235,7 +235,7 @@ def _add_image(
     if image.templates:  # The paths of these images' files differ between their releases.
         has_unknown_file = bool(_folders(container.opaque)) or any(map(_CONFIGURING.search, container.paths))
     is_changed = container.is_built or container.has_helpers or _has_unread_script(commands_of(container))
-    if is_changed or not container.is_environment_known or has_unknown_file:
+    if is_changed or not container.is_environment_known or "*" in container.environment or has_unknown_file:
         server.defaults = None
     _add_cluster_id(broker, server, image, container)
     if image.derives_listeners and server.defaults is not None:
