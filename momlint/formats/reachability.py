@@ -159,7 +159,7 @@ class Placement:
     #: Set for a container of a Kubernetes pod.
     pod: PodIdentity | None = None
     missed_by: Sequence[MissedPod] = ()
-    #: Maps the host name and port of a Kubernetes Service to its named target port, if the pod lacks that.
+    #: Maps the host name and port of a Kubernetes Service to a named target port that the pod lacks, or to `NOT_TCP`.
     missing_ports: Mapping[tuple[str, int], Scalar] = field(default_factory=dict)
     #: Set for a Compose service whose networks are all known.
     membership: NetworkMembership | None = None

@@ -79,6 +79,7 @@ def kubernetes(services, replicas=1, **pod):
         variables = [{"name": key, "value": value} for key, value in service["environment"].items()]
         spec = {"containers": [{"name": name, "image": service["image"], "env": variables}], **pod}
         workload = {"replicas": replicas, "template": {"metadata": {"labels": {"app": name}}, "spec": spec}}
+        workload["selector"] = {"matchLabels": {"app": name}}
         ports = {"selector": {"app": name}, "ports": [{"name": f"p{port}", "port": port} for port in (29092, 9092)]}
         objects.append({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name}, "spec": workload})
         objects.append({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": ports})
