@@ -97,6 +97,8 @@ class Container(NamedTuple):
     mounts: Sequence[Mount] | None = None
     #: Whether a hook, or an init container that shares a volume, may write its files.
     has_helpers: bool = False
+    #: The command that runs in the container after it has started.
+    post_start: Sequence[Sourced] = ()
     #: Whether only init containers write its files, and the written files show every setting that they change.
     is_prepared: bool = False
     #: False if an unread environment file may set further variables.

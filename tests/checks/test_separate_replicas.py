@@ -11,6 +11,7 @@ from tests.support.repositories import check, verdict, write
 pytestmark = pytest.mark.slow
 
 COOKIE = {"RABBITMQ_ERLANG_COOKIE": "made-up"}
+JOIN = "[ $HOSTNAME = bus-0 ] || rabbitmqctl join_cluster rabbit@bus-0.bus"
 RABBITMQ_CONF = "/etc/rabbitmq/conf.d/20-cluster.conf"
 
 
@@ -20,7 +21,7 @@ def _in_empty_folder(tmp_path, monkeypatch):
 
 
 def deploy(product, *, replicas=3, clients=2, host="bus", kind="Deployment", service=(), **changes):
-    """Write a broker and its clients. `changes` has its `image`, `env`, `args`, `file` or `volume`."""
+    """Write a broker and its clients. `changes` has its `image`, `env`, `args`, `hook`, `file` or `volume`."""
     broker, port = PRODUCTS[product].broker, PRODUCTS[product].port
     variables = {**broker.environment, **changes.get("env", {})}
     container = {
@@ -30,6 +31,8 @@ def deploy(product, *, replicas=3, clients=2, host="bus", kind="Deployment", ser
         "args": [*changes.get("args", broker.arguments)],
     }
     pod, labels, objects = {"enableServiceLinks": False, "containers": [container]}, {"app": "bus"}, []
+    if "hook" in changes:
+        container["lifecycle"] = {"postStart": {"exec": {"command": ["sh", "-c", changes["hook"]]}}}
     if "file" in changes:
         path, text = changes["file"]
         container["volumeMounts"] = [{"name": "config", "mountPath": path, "subPath": Path(path).name}]
@@ -72,6 +75,7 @@ def test_stock_replicas_are_separate_brokers(product):
     ("product", "changes"),
     [
         ("rabbitmq", {"replicas": 1}),
+        ("rabbitmq", {"kind": "StatefulSet", "env": COOKIE, "hook": JOIN}),
         ("rabbitmq", {"env": COOKIE, "file": (RABBITMQ_CONF, "cluster_formation.peer_discovery_backend = dns\n")}),
         ("rabbitmq", {"kind": "StatefulSet", "host": "bus-0.bus"}),
         ("rabbitmq", {"kind": "StatefulSet", "service": {"selector": {"statefulset.kubernetes.io/pod-name": "bus-0"}}}),

@@ -244,4 +244,9 @@ def _with_mounts(service: Service) -> Container:
     is_partial = service.unmanaged or (container.product and not service.is_product_implied) or container.is_process
     mounts = service.files.mounts if isinstance(service.files, ContainerFiles) and not is_partial else None
     has_helpers = has_unread_init or bool(service.post_start)
-    return container._replace(mounts=mounts, has_helpers=has_helpers, is_environment_known=service.environment_known)
+    return container._replace(
+        mounts=mounts,
+        has_helpers=has_helpers,
+        post_start=service.post_start,
+        is_environment_known=service.environment_known,
+    )

@@ -29,6 +29,7 @@ _ATTRIBUTES = {
     "momlint.formats.exchange.Joinable": ("service",),
     "momlint.formats.known_products.Products": (),
     "momlint.formats.model.CustomResource": (),
+    "momlint.formats.model.ServiceDefinition": (),
 }
 
 

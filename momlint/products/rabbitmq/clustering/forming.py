@@ -30,6 +30,9 @@ def isolation(broker: BrokerBuilder, container: Container) -> Isolation | None:
         return None
     if "AUTOCLUSTER_TYPE" in container.environment:
         return None
+    # A hook is evaluated for the first replica, which often is the one that the others join.
+    if any("join_cluster" in word.value for word in container.post_start):
+        return None
     doubt = ""
     if node.identity is None:
         doubt = "a script or a file that was not read joins them"
