@@ -10,8 +10,9 @@ from momlint.formats.guards import digest
 from momlint.formats.model import Project
 from momlint.inputs.model import real_place
 from momlint.products.managed import ManagedField, as_bytes, field_of
-from momlint.source.decoding import Text
-from momlint.source.values import Scalar, Table, Value, text_at
+from momlint.source.decoding import Text, decode
+from momlint.source.value_parsing import parse_values
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, folder_of, text_at
 
 #: These form the address of a Kubernetes object.
 _ADDRESS: Final = ("kind", "metadata.name", "metadata.namespace")
@@ -27,6 +28,16 @@ def field_value(field: ManagedField, project: Project) -> FieldValue:
     """Convert a field that a product describes."""
     at = location_in(project, field.at) if field.at else None
     return FieldValue(field.value, at, expression=field.written, written=field.written)
+
+
+def documents_in(file: str, data: bytes) -> Sequence[Value]:
+    """Return the documents of a YAML or JSON file. A template or a malformed file has none."""
+    if not file.endswith((".yaml", ".yml", ".json")):
+        return []
+    try:
+        return parse_values(PackagingFile(file, decode(data)[0], folder_of(file)))
+    except Invalid:
+        return []
 
 
 def document_fields(body: Value, project: Project, prefix: str = "") -> dict[str, FieldValue]:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
+from momlint.base.literals import has_match
 from momlint.effects.findings import count_judged, needs_uses, problems_of
 from momlint.effects.matching import compare
 from momlint.effects.mentions import Mention, discards_of, surviving, uses_of
@@ -25,6 +26,7 @@ from momlint.lint.results import FileResult
 from momlint.lint.selection import apply_ignores, ignore_entries
 from momlint.run.affected import connected_files, grouped_inputs, is_grouped, is_terraform, names_in, packaging_files
 from momlint.run.base_copy import BaseCopy, text_of
+from momlint.run.uncompared import edited_containers
 from momlint.source.values import folder_of
 
 if TYPE_CHECKING:
@@ -51,6 +53,7 @@ class ChangeEffects:
     def problems(self) -> list[Problem]:
         """Compare the revisions, and return the effects that ``changes.discard`` does not accept."""
         changes = [*self._terraform_changes(), *self._stack_changes(), *self._deployed_changes()]
+        changes += self._supporting_changes()
         self.judged_edits = count_judged(changes)
         changes = [change for change in changes if change.effect is not ChangeEffect.HARMLESS]
         places = {
@@ -65,7 +68,8 @@ class ChangeEffects:
             old_discards = discards_of(topologies, self._base.workspace)
         uses = uses_of(self._units_at(places), self._workspace) if needs_uses(changes) else []
         uses += self._orphaned_uses(changes)
-        return problems_of(changes, old_discards, discards_of(topologies, self._workspace, self._units), uses)
+        problems = problems_of(changes, old_discards, discards_of(topologies, self._workspace, self._units), uses)
+        return [*problems, *edited_containers(self._units_at(self._edited), self._edited, self._workspace)]
 
     def apply_new_ignores(self, result: FileResult) -> None:
         """Remove the findings that an added ``ignore`` entry matches, if they are in the entry's deployment."""
@@ -174,6 +178,23 @@ class ChangeEffects:
         with base.entered():
             old = _read_stacks(templates, base.workspace)
         return [*compare_stacks(old, _read_stacks(templates, workspace))] if old.objects else []
+
+    def _supporting_changes(self) -> list[Change]:
+        """Compare the volumes, storage classes and coordinators in the edited files."""
+        coordinators = known_products().stores.coordinators
+        pattern = rf"PersistentVolume\b|StorageClass\b|{coordinators}"
+
+        def candidates(workspace: Workspace) -> dict[str, bytes]:
+            return {file: data for file, data in _contents(self._edited, workspace).items() if has_match(pattern, data)}
+
+        with self._base.entered():
+            old = candidates(self._base.workspace)
+        if not old:
+            return []
+        from momlint.effects.workloads.supporting import supporting_changes
+
+        deployed = _contents({file for names in self._names for file in names}, self._workspace)
+        return [*supporting_changes(old, candidates(self._workspace), deployed, coordinators)]
 
     def _may_affect(self, old_kinds: Mapping[str, str]) -> bool:
         """Return whether an edit may concern the grouped inputs. Only the base shows who read a deleted file."""

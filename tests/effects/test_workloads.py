@@ -138,3 +138,39 @@ def test_a_note_does_not_quote_the_supplier_of_a_password():
     )
     (note,) = (found for found in check_change(module, module.replace("first", "second")).findings if found.related)
     assert (note.span.start.line, note.related[0].span.start.line) == (4, 4)
+
+
+@pytest.mark.parametrize(
+    ("folder", "claim_name", "effects"),
+    [(".", "", ["MOM848 note"]), ("disks", "store", ["MOM848 note"]), ("disks", "ledger", [])],
+)
+def test_an_edit_of_a_brokers_persistent_volume_is_named(folder, claim_name, effects):
+    def volume(path):
+        spec = {"hostPath": {"path": path}, "claimRef": {"name": claim_name}}
+        return {f"{folder}/volume.yaml": resource("v1", "PersistentVolume", "disk-1", spec)}
+
+    assert effects_in(check_change(deployment() | claim() | volume("/old"), volume("/new"))) == effects
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "effects"),
+    [
+        ("./zoo:", "./other:", ["MOM848 note"]),
+        (", volumes: ['./zoo:/bitnami']", "", ["MOM848 note"]),
+        ("always", "'no'", []),
+    ],
+)
+def test_an_edit_of_zookeeper_is_judged_or_named(old, new, effects):
+    compose = (
+        "services:\n  zoo: {image: 'bitnami/zookeeper:3.9', restart: always, volumes: ['./zoo:/bitnami']}\n"
+        "  log: {image: 'bitnami/kafka:3.6', environment: {KAFKA_CFG_ZOOKEEPER_CONNECT: 'zoo:2181'}}\n"
+    )
+    report = check_change({"compose.yaml": compose}, {"compose.yaml": compose.replace(old, new)})
+    assert effects_in(report) == effects
+    assert report.proof.judged_edits + report.proof.unchecked_edits == 1
+
+
+def test_an_edit_of_a_container_in_terraform_is_named():
+    module = (Path(__file__).parents[2] / "examples/ecs/main.tf").read_text()
+    report = check_change(module, module.replace("mosquitto:2", "mosquitto:2.1"))
+    assert {*effects_in(report)} == {"MOM848 note"}

@@ -7,16 +7,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from momlint.effects.documents import document_fields
+from momlint.effects.documents import document_fields, documents_in
 from momlint.effects.identities import matched_groups, may_be_equal
 from momlint.effects.matching import compare_pair
 from momlint.effects.records import Change, ChangeEffect, ManagedObject, ManagedObjects, Unread, location_of
 from momlint.effects.workloads.reading import Workload
 from momlint.formats.model import Project
 from momlint.products.managed import value_at
-from momlint.source.decoding import decode
-from momlint.source.value_parsing import parse_values
-from momlint.source.values import Invalid, PackagingFile, Scalar, folder_of, text_at
+from momlint.source.values import Scalar, text_at
 
 CLAIM: Final = "PersistentVolumeClaim"
 
@@ -27,10 +25,7 @@ def read_claims(contents: Mapping[str, bytes]) -> ManagedObjects:
     for file, data in contents.items():
         if CLAIM.encode() not in data or not file.endswith((".yaml", ".yml", ".json")):
             continue
-        try:
-            documents = parse_values(PackagingFile(file, decode(data)[0], folder_of(file)))
-        except Invalid:
-            documents = []
+        documents = documents_in(file, data)
         if not documents or b"{{" in data:
             claims.unread.append(Unread(file))
         for document in documents:
