@@ -142,7 +142,7 @@ def _limits(report: Report) -> Iterator[str]:
     proof = report.proof
     yield from proof.bounds
     if edits := proof.judged_edits + proof.unchecked_edits:
-        rest = f"; {proof.unchecked_edits:,} not compared (MOM848)" if proof.unchecked_edits else ""
+        rest = f"; {proof.unchecked_edits:,} not compared" if proof.unchecked_edits else ""
         yield f"Judged {proof.judged_edits:,} of {counted(edits, 'edit')} to brokers and stores{rest}."
     if proof.in_test_data:
         yield f"Not counted: {counted(proof.in_test_data, 'deployment')} in test data. Name a folder to check it."

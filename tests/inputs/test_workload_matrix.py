@@ -68,7 +68,8 @@ def test_unread_packaging_prevents_a_proof_beside_a_healthy_bridge(name, packagi
 @pytest.mark.parametrize("name", PRODUCTS)
 def test_a_release_is_read_or_named(name, installer):
     report = checked(releases(PRODUCTS[name].chart)[installer])
-    expected = (["checked"], []) if (name, installer) == ("nats", "flux") else (["unread"], ["MOM816 note"])
+    is_read = name == "nats" and installer in ("flux", "helmfile")
+    expected = (["checked"], []) if is_read else (["unread"], ["MOM816 note"])
     assert (outcomes(report, "broker"), codes(report)) == expected
 
 
