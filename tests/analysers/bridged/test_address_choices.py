@@ -30,7 +30,10 @@ def workload(name, config, replicas=1, product=MOSQUITTO, *, is_headless=False):
     container = {"name": "broker", "image": image, "args": arguments, "volumeMounts": [mount]}
     pod = {"containers": [container], "volumes": [{"name": "conf", "configMap": {"name": name}}]}
     template = {"metadata": {"labels": {"app": name}}, "spec": pod}
-    service = {"selector": {"app": name}, "ports": [{"port": port} for port in (1883, 4222, 6222, 7422)]}
+    service = {
+        "selector": {"app": name},
+        "ports": [{"name": f"p{port}", "port": port} for port in (1883, 4222, 6222, 7422)],
+    }
     objects = [
         ("v1", "ConfigMap", {"data": {"conf": config}}),
         ("apps/v1", "StatefulSet", {"spec": {"replicas": replicas, "serviceName": name, "template": template}}),

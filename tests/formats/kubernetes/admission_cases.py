@@ -12,6 +12,7 @@ REFUSED = [
     ("kafka", "{matchLabels: {app: bus}}", "{app: bus}", "`selector.matchLabels` is missing"),
     ("kafka", "{name: data, mountPath", "{name: date, mountPath", "undefined volume `date`"),
     ("kafka", "{name: peer, port", "{port", "name each port"),
+    ("kafka", "name: client, port: 9092}, {name: peer, port", "port: 9092}, {port", "name each port"),
     ("kafka", "{name: peer, containerPort", "{name: controller-listener, containerPort", "at most 15"),
     ("kafka", "peer, port: 9093", "peer, port: 9092", "the same `port`"),
     ("kafka", "clusterIP: None", "clusterIP: None\n  type: LoadBalancer", "both `clusterIP: None`"),

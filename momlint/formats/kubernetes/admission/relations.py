@@ -157,9 +157,10 @@ def _service(spec: Table, key: Scalar) -> Iterator[Refusal]:
     if spec.string("clusterIP") == "None" and kind in ("NodePort", "LoadBalancer"):
         why = phrase("fields-exclusive", field="clusterIP: None", other=f"type: {kind}")
         yield Refusal(spec.at["type"], why, "remove one of them")
+    unnamed = [port for port in ports if "port" in port and not port.string("name")]
+    if len(ports) > 1 and unnamed:
+        yield missing(unnamed[0].at["port"], "ports[].name", "name each port of a Service that has several")
     for port in ports:
-        if len(ports) > 1 and "port" in port and not port.string("name"):
-            yield missing(port.at["port"], "name", "name each port of a Service that has several")
         if kind == "ClusterIP" and number(port.string("nodePort")):
             yield _needs(port, "nodePort", "type: NodePort")
     yield from _repeated(ports, "name")
