@@ -190,7 +190,7 @@ class ValueFixer:
             state.sources[text.file] for state in self._trials.current([text.file]) if text.file in state.sources
         )
         activated = f"{parent}.{meant} {_value_of(unmasked(lines), finding.span)}"
-        if _STORED_DATA.search(activated) or _has_effect_on_running_system(parent, meant):
+        if _STORED_DATA.search(activated) or _has_effect_on_running_system(parent, meant, activated):
             raise Unpatchable(f"`{meant}` would take effect, and that can move or delete stored messages")
         return ValueEdit(finding, text, [edit], f"replace `{written}` with `{meant}`")
 
@@ -269,10 +269,15 @@ def _value_of(lines: Sequence[str], key: Span) -> str:
     return " ".join([lines[key.end.line - 1][key.end.column - 1 :], *nested])
 
 
-def _has_effect_on_running_system(parent: str, name: str) -> bool:
-    """Return whether ``--base`` compares a field of a custom resource, or a field inside it."""
+def _has_effect_on_running_system(parent: str, name: str, activated: str) -> bool:
+    """Return whether ``--base`` has a row for a field of a custom resource, or for a key in its `activated` text."""
     kind = kinds().get(parent.partition(".")[0])
-    return kind is not None and any(name in field.split(".") for row in kind.rows for field in row.fields)
+    if kind is None:
+        return False
+    paths = (field.split(".") for row in kind.rows for field in row.fields)
+    inner_paths = (path[path.index(name) + 1 :] for path in paths if name in path)
+    # An alias may stand for any key.
+    return any("*" in activated or all("*" in key or key in activated for key in path) for path in inner_paths)
 
 
 def _is_confirmed(dialled: DialledAddress, addresses: Sequence[DialledAddress]) -> bool:
