@@ -26,7 +26,7 @@ from momlint.lint.results import FileResult
 from momlint.lint.selection import apply_ignores, ignore_entries
 from momlint.run.affected import connected_files, grouped_inputs, is_grouped, is_terraform, names_in, packaging_files
 from momlint.run.base_copy import BaseCopy, text_of
-from momlint.run.uncompared import edited_containers
+from momlint.run.edited_containers import edited_containers
 from momlint.source.values import folder_of
 
 if TYPE_CHECKING:
