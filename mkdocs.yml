@@ -124,7 +124,8 @@ nav:
       - Glossary: reference/glossary.md
   - Rules: rules/
   - Python API: python.md
-  - Accuracy and speed: benchmarks.md
+  - Accuracy: accuracy.md
+  - Speed: speed.md
   - Design:
       - Proofs: design/proofs.md
       - Architecture: design/architecture.md

@@ -161,10 +161,10 @@ def test_a_broken_link_is_an_error(link: str, tmp_path: Path) -> None:
 
 def test_links_outside_docs_become_site_links_or_paths() -> None:
     made = script()
-    text = "[a](../README.md), [b](../bench/smv.md#x), [c](language.md), [d](https://x.invalid/y.md), [e](#here)\n"
+    text = "[a](../README.md), [b](../bench/README.md#x), [c](language.md), [d](https://x.invalid/y.md), [e](#here)\n"
     text += "```text\n[f](../README.md)\n```\n"
     assert made.site_markdown(text, "clients.md", "docs") == (
-        "[a](index.md), b (`bench/smv.md`), [c](language.md), [d](https://x.invalid/y.md), [e](#here)\n"
+        "[a](index.md), b (`bench/README.md`), [c](language.md), [d](https://x.invalid/y.md), [e](#here)\n"
         "```text\n[f](../README.md)\n```\n"
     )
     assert made.site_markdown("[a](docs/relayed.md)", "changelog.md", "") == "[a](relayed.md)"
