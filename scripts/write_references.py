@@ -15,6 +15,7 @@ from typing import Any
 import typer
 
 from momlint.cli.app import app
+from momlint.cli.commands.help_pages import argument_usage, is_argument
 from momlint.cli.information.schema import schema_of
 from momlint.run import config as settings
 
@@ -51,25 +52,18 @@ def _commands(command: Any, words: str) -> Iterator[tuple[str, Any]]:
 def _usage(words: str, command: Any) -> str:
     if hasattr(command, "commands"):
         return f"{words} [OPTIONS] COMMAND …"
-    arguments = [
-        argument.metavar if argument.required else f"[{argument.metavar}]"
-        for argument in filter(_is_argument, command.params)
-    ]
+    arguments = map(argument_usage, filter(is_argument, command.params))
     return " ".join([words, "[OPTIONS]", *arguments])
 
 
-def _is_argument(parameter: Any) -> bool:
-    return bool(parameter.param_type_name == "argument")
-
-
 def _parameter(parameter: Any) -> str:
-    if _is_argument(parameter):
+    if is_argument(parameter):
         name = f"`{parameter.metavar}`"
     else:
         name = ", ".join(f"`{option}`" for option in parameter.opts)
         if parameter.metavar:
             name += f" `{parameter.metavar}`"
-    required = " Required." if parameter.required and not _is_argument(parameter) else ""
+    required = " Required." if parameter.required and not is_argument(parameter) else ""
     return f"| {_cell(name)} | {_cell(_text(parameter.help or 'Output format.' if name else ''))}{required} |"
 
 

@@ -7,9 +7,9 @@ from functools import cache
 from typing import Annotated, Any
 
 import typer
-from typer.core import TyperCommand, TyperGroup
 
 from momlint.cli.commands import checking, converting, fixing, reference, simulating, tracing, viewing
+from momlint.cli.commands.help_pages import Command, Group
 from momlint.cli.console import complain
 from momlint.version import __version__
 
@@ -19,9 +19,9 @@ _ClickUsageError: Any = typer.BadParameter.__mro__[1]
 
 def _group(help_: str, **commands: Callable[..., None]) -> typer.Typer:
     """Return a command that has the given subcommands."""
-    group = typer.Typer(help=help_, no_args_is_help=True, rich_markup_mode=None)
+    group = typer.Typer(cls=Group, help=help_, no_args_is_help=True, rich_markup_mode=None)
     for name, command in commands.items():
-        group.command(name)(command)
+        group.command(name, cls=Command)(command)
     return group
 
 
@@ -63,48 +63,27 @@ _SECTIONS: dict[str, dict[str, Callable[..., None] | typer.Typer]] = {
 _ALIASES = {"colour": "scenario", "estate": "topology", "estates-only": "inputs-only", "rule": "explain"}
 
 
-class _SectionedGroup(TyperGroup):
-    """Lists the commands under headings. typer's own help panels need rich."""
-
-    def format_commands(self, ctx: Any, formatter: Any) -> None:
-        """Write each heading with the one-line summaries of its commands."""
-        width = max(map(len, self.list_commands(ctx)))
-        for heading, names in _SECTIONS.items():
-            with formatter.section(heading):
-                formatter.write_dl([(name.ljust(width), self.commands[name].get_short_help_str(100)) for name in names])
-
-
-class _CheckCommand(TyperCommand):
-    """Lists the options of ``check`` under headings."""
-
-    def format_options(self, ctx: Any, formatter: Any) -> None:
-        """Write each heading with the help of its options."""
-        rows = {parameter.name: parameter.get_help_record(ctx) for parameter in self.get_params(ctx)}
-        for heading, names in checking.CHECK_SECTIONS.items():
-            with formatter.section(heading):
-                formatter.write_dl([rows[name] for name in names])
+class _Program(Group):
+    sections = _SECTIONS
 
 
 # Help and errors are plain text, because rich is slow to import.
 app = typer.Typer(
     name="momlint",
-    cls=_SectionedGroup,
+    cls=_Program,
     help="Find loops, duplicates and lost messages in networks of message brokers.",
     epilog="Start with `momlint check .`. Run `momlint COMMAND --help` for its options.",
     no_args_is_help=True,
     rich_markup_mode=None,
     pretty_exceptions_enable=False,
-    context_settings={
-        "help_option_names": ["-h", "--help"],
-        "token_normalize_func": lambda name: _ALIASES.get(name, name),
-    },
+    context_settings={"token_normalize_func": lambda name: _ALIASES.get(name, name)},
 )
 for _commands in _SECTIONS.values():
     for _name, _command in _commands.items():
         if isinstance(_command, typer.Typer):
             app.add_typer(_command, name=_name)
         else:
-            app.command(_name, cls=_CheckCommand if _name == "check" else TyperCommand)(_command)
+            app.command(_name, cls=Command)(_command)
 
 
 @cache

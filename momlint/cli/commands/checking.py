@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     ConfigFile,
     Coverage,
@@ -55,6 +56,7 @@ CHECK_SECTIONS = {
         "watch",
         "quiet",
         "config",
+        "brief_help",
         "help",
     ),
     "Inputs": (
@@ -94,6 +96,7 @@ CHECK_SECTIONS = {
 }
 
 
+@help_layout("base", "fix", "select", "ignore", "strict", "render", "format", sections=CHECK_SECTIONS)
 @takes()
 def check(
     arguments: Arguments,
@@ -259,6 +262,7 @@ def clean(cache_dir: CacheDir = None) -> None:
     write(f"Removed {counted(remove_entries(folder) if folder else 0, 'cache entry', 'cache entries')}.\n")
 
 
+@help_layout("format", "exclude", "render", "values", "var")
 @takes("exclude", "no_respect_gitignore", "config", *PLACEHOLDERS, "root", "max_file_mb")
 def inspect(
     arguments: Arguments,
@@ -276,6 +280,7 @@ def inspect(
     raise typer.Exit(run_inspect(arguments))
 
 
+@help_layout("output", "select", "ignore", "exclude", "render", "var")
 @takes("engine", "select", "ignore", "exclude", "no_respect_gitignore", "jobs", "config", "quiet", *READING)
 def write(
     arguments: Arguments,

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     FilePaths,
     Output,
@@ -20,6 +21,7 @@ from momlint.cli.completing import words
 from momlint.run.reading import ReadingOptions
 
 
+@help_layout("force", "requirements", "example", "topology", "render", "var")
 @takes("root", *PLACEHOLDERS)
 def init(
     reading: ReadingOptions,
@@ -70,6 +72,7 @@ def init(
     )
 
 
+@help_layout("output", "name", "label", "topology", "render")
 @takes("root", *PLACEHOLDERS)
 def import_(
     reading: ReadingOptions,
@@ -107,6 +110,7 @@ def import_(
     )
 
 
+@help_layout("to", "model", "dest", "topology", "output")
 @takes(*READING)
 def render(
     reading: ReadingOptions,
@@ -144,6 +148,7 @@ def render(
     raise typer.Exit(run_render(RenderArguments(path, to, dest, model, all_pairs, literal, topology, output, reading)))
 
 
+@help_layout("output", "spark", "spark_conf", "force")
 @takes(*READING)
 def inventory(
     reading: ReadingOptions,

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     Paths,
     TopologyName,
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from momlint.run.arguments import Arguments
 
 
+@help_layout("diff", "safe", "select", "ignore", "exclude", "render")
 @takes("select", "ignore", "exclude", "timeout", "config", "quiet", *READING)
 def fix(
     arguments: Arguments,
@@ -42,6 +44,7 @@ def fix(
     raise typer.Exit(run_fix(arguments, diff=diff, safe=safe))
 
 
+@help_layout("in_place", "output", "show", "broker", "topology")
 @takes(*READING)
 def plan(
     reading: ReadingOptions,

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     Jobs,
     Output,
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from momlint.cli.recovery.simulate import Arguments
 
 
+@help_layout("script", "failures", "policy", "all_policies", "runs", "form", "plot")
 @takes(*READING, record="momlint.cli.recovery.simulate:Arguments")
 def simulate(
     arguments: Arguments,

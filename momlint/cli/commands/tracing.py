@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     Colour,
     Destination,
@@ -38,6 +39,7 @@ _Message = Annotated[
 _Topic = Annotated[str | None, typer.Option(metavar="NAME", help="The published topic, for bridged topologies.")]
 
 
+@help_layout("source", "dest", "topic", "fail", "colour", "topology")
 @takes(*READING)
 def trace(
     reading: ReadingOptions,
@@ -77,6 +79,7 @@ def trace(
     raise typer.Exit(run_trace(arguments))
 
 
+@help_layout("source", "dest", "topic", "fail", "colour", "topology")
 @takes(*READING)
 def why(
     reading: ReadingOptions,
@@ -118,6 +121,7 @@ def why(
     raise typer.Exit(run_why(arguments, engine))
 
 
+@help_layout("base", "colour", "strict", "form", "output", "render")
 @takes(*READING)
 def diff(
     reading: ReadingOptions,

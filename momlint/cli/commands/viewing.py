@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     Output,
     Paths,
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
     from momlint.run.arguments import Arguments
 
 
+@help_layout("output", "svg", "topology", "colour", "source", "dest", "render")
 @takes("coverage", "select", "ignore", "exclude", "timeout", "config", "quiet", *READING)
 def view(
     arguments: Arguments,
@@ -53,6 +55,7 @@ def view(
     raise typer.Exit(run_view(arguments, drawing if svg else None))
 
 
+@help_layout("port", "opens", "select", "ignore")
 @takes("select", "ignore", "timeout", "config", "quiet", *READING)
 def studio(
     arguments: Arguments,
