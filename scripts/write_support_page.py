@@ -20,7 +20,8 @@ that is not modelled is a [gap](index.md#gaps) when it is in effect. In a name, 
 The version of a broker comes from `version` in a [topology file](../guides/list-broker-files.md), from its image tag
 or from its export.
 Otherwise momlint assumes the default version. Products and versions that were not run are modelled from their source
-code and documentation.
+code and documentation. The test of Qpid Dispatch runs one router, and CI skips it because it needs `qdrouterd`. No test
+runs the Skupper router.
 
 | Product | Default version | Versions run | Modelled | Irrelevant | Not modelled |
 |---|---|---|--:|--:|--:|"""
