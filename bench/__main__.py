@@ -1,7 +1,7 @@
 """Run the benchmarks and print their tables.
 
     python -m bench                     small sizes, which take minutes
-    python -m bench --full              the sizes of the recorded figures
+    python -m bench --full              larger sizes
     python -m bench startup topics      only these benchmarks
     python -m bench --list              list the benchmarks
 
@@ -90,7 +90,7 @@ def main() -> int:
     """Run the selected benchmarks, and return 1 if any fails."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME", help="run only these benchmarks")
-    parser.add_argument("--full", action="store_true", help="use the sizes of the recorded figures")
+    parser.add_argument("--full", action="store_true", help="use larger sizes")
     parser.add_argument("--list", action="store_true", help="list the benchmarks")
     options = parser.parse_args()
     there = names()

@@ -1,6 +1,9 @@
 """Measures how the check of an AWS deployment grows with its resources, its filters and the values of one filter.
 
 Usage: python -m bench.bench_aws [resources | filters | values]...
+
+`resources` uses Terraform and CDK output. `filters` sends many rules into one topic with as many subscriptions, in
+sound and faulty forms. Times are the CPU seconds of the faster of two runs.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Compare a check of routing tables that have default and wildcard rows with a check of their expansion."""
+"""Compare a check of routing tables that have default and wildcard rows with a check of their expansion.
+
+By default, the topology has 1,000 brokers in 20 regions. The benchmark compares CPU time and peak memory.
+"""
 
 from __future__ import annotations
 

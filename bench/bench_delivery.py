@@ -2,6 +2,9 @@
 
 All values are simulated milliseconds, as medians over seeds. The first table gives the time from the first publication
 to the last delivery. The second gives the mean latency that a crash adds.
+
+In a settled run, subscriptions reach every site before publishing starts. In the other runs, filtering drops the early
+events, so the crash cannot delay them.
 """
 
 from __future__ import annotations

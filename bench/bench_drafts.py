@@ -1,6 +1,12 @@
 """Drafts the requirements of random deployments, breaks one line in each, and counts the checks that fail.
 
 Usage: python -m bench.bench_drafts [FIRST_SEED [COUNT]]
+
+Each edit loses a delivery, in normal operation or in a failure. An oracle that imports nothing from momlint decides
+which deliveries are lost. Do not tune on the default seeds.
+
+Two kinds of edit can pass. A misspelt name may only make the verdict Incomplete. For a NATS leaf node with an
+exclusion, no filter describes the remaining subjects, so the draft has only an example.
 """
 
 from __future__ import annotations

@@ -9,6 +9,8 @@ in one process and on Spark. `edges` checks a fleet of Mosquitto brokers in the 
 The driver is the momlint process with its Python children. Local Spark has one Java process, which serves both the
 driver and the workers, so it has its own columns. Memory is the sum of the peak resident sizes. The benchmark needs
 Linux, and it fails if the reports differ.
+
+With ``tables --brokers 10000 --no-serial``, the driver should take at most 1 GB and 10 % of all CPU time.
 """
 
 from __future__ import annotations

@@ -5,6 +5,16 @@
 The rows are `speed`, `growth`, `colours`, `rabbitmq`, `commands`, `cache` and `discovery`. `--before` names the
 momlint executable of an earlier version, which `speed` and `rabbitmq` compare with. Times are the median CPU seconds of
 interleaved processes. The benchmark fails if a command gives the wrong verdict or leaves a query undecided.
+
+`growth` checks clean, looping and dual-homed fleets, and one with subscriptions. At 10,000 edges, a check should take
+at most 1 GB, and 3 times as long as `inspect`.
+
+In `colours`, the next hub is each edge's standby, and each hub fails in one scenario. The requirements cover telemetry,
+status, alarms, broadcasts and each edge's own commands. This row raises `--timeout`, and should take at most 1.5 GB.
+
+`commands` times `trace`, `diff`, `fix`, `view` and `import`. `view` searches once for all edges that have one
+connection to the same hub. Other brokers need a search each, and so do all if subscriptions are declared and a failure
+is drawn.
 """
 
 from __future__ import annotations

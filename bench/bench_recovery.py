@@ -6,6 +6,9 @@
 - `paths`: hop counts and peak link load for 32 brokers and 64 links under every single link failure.
 - `lookup`: next-hop look-up time by table size.
 - `timers`: detection time and false alarms with fixed and adaptive heartbeat timers.
+
+Fixed timers wait four heartbeats, and false alarms are counted per 100 units of time. Random look-ups slow down when
+the array outgrows the processor's cache, which is why `plan` uses the smallest integer type.
 """
 
 from __future__ import annotations

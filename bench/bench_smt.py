@@ -8,6 +8,8 @@ networkx computes the tables, so only the engine is measured.
 
 `--growth` compares how both engines scale, on tables with 30% damaged entries and on single failures in random trees.
 Times are medians of three. Growth is relative to the smallest size, and the goal is a ratio of at most 10.
+
+Trees are slowest, because the solver finds one single point of failure at a time.
 """
 
 from __future__ import annotations

@@ -7,6 +7,14 @@
 `engines` needs NuSMV (MOMLINT_NUSMV or PATH). It checks delivery in normal operation and under each single link
 failure, with shortest-path tables from networkx. Times cover the whole process, including imports and rendering.
 docs/sources.md gives the source of the published figures.
+
+`render` starts from finished tables of random graphs with twice as many links as brokers, and compares with Table 5-8
+of the thesis. A model has one specification per super-path or broker pair, and one loop specification per broker.
+
+`topics` takes the mean of ten draws of topics with one publisher and five subscribers, and compares with Table 5-5. The
+published times without reduction include repeated pairs.
+
+In `engines`, the times of smt and graph should differ by at most 0.20 of NuSMV's.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@
 Times are the median wall seconds of interleaved processes, so the machine needs two idle cores. Start-up is the time
 of the same command with the same `--jobs` on one tiny family. It starts no topic workers, so their start-up counts as
 work. The benchmark fails if the reports differ.
+
+Without start-up, two workers should be 1.6 times as fast as one.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@
 Each topic has five subscribers, which ``wanted`` counts. Their paths repeat and overlap, so the number of super-paths
 levels off. ``reading`` covers parsing and name resolution, and ``rest`` covers all rules and the report. Times are
 median CPU seconds. The last column is ``rest`` relative to 1,000 topics.
+
+From 10,000 topics, every broker pair is in use, so momlint skips the check of unused routes.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ Each subfolder of CHARTS holds one version of a supported chart, with its depend
 `chart_setups.yaml` to ``OUTPUT/CHART-VERSION/SETUP/FORM``, and reuses output that Helm has rendered there. PATTERN is
 a regular expression that selects such paths. The script prints every finding. It fails if the forms of a set-up
 disagree, if a working set-up has an error or a warning, or if a broken one has neither.
+
+The set-ups are model-labelled. They omit two known differences: only the rendered NATS chart has its own client, and
+only the rendered chart 0.x shows that TLS is missing.
 """
 
 from __future__ import annotations

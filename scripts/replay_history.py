@@ -8,6 +8,18 @@ that returns gets another row. The totals go to standard error. The exit code is
 With ``--base``, each commit is also compared with the one that was checked before it.
 
 Only Git objects are read, so none of the repository's hooks, filters or scripts run. The script needs ``fork``.
+
+docs/accuracy.md counts the following replays. Semicolons separate runs, and a commit in several runs counts once.
+
+- DiSSCo/dissco-core-deployment, 338 commits up to 744a105e5: `acceptance*`; `production*`; all other paths but
+  `release`.
+- lsst-sqre/phalanx, 390 up to 650a0ef2c, with ``--render``: `alert-stream-broker`; `prompt-kafka` with
+  `butler-writer-service`; `sasquatch` after 7d3095e67, with only `values-idfdev.yaml`. Each run has the charts' folders
+  in `applications`, `environments/Chart.yaml`, and their templates in `environments/templates`.
+- utilitywarehouse/kafka-cluster-config, 300 up to 50f4149d4: `dev-aws` and `modules`.
+- operate-first/apps, 57 up to 0e18191ab: `kafka`, and the folders of Kafka in `odh-manifests` and `kfdefs`.
+- With ``--base``, 300 each: the paths of the brokers in Guts-Gun/KITe_ArgoCD up to 189451ff7, and
+  govuk-one-login/di-account-management-backend up to dcc71947b.
 """
 
 from __future__ import annotations

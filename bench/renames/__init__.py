@@ -1,1 +1,1 @@
-"""Measures MOM850 on public repositories. docs/accuracy.md has the method and the results."""
+"""Measures MOM850 on public repositories. docs/accuracy.md has the results."""

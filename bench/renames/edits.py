@@ -5,6 +5,9 @@
 Each row of the table has a repository, a commit, a file, a line, and the old and new name. FOLDER has a clone of each
 repository, as ``OWNER+NAME``. The edits are made in a temporary clone. `seconds` is the CPU time that the rule takes
 for the edit of one line, without the start of Python and the imports.
+
+For unseen.tsv, a text search found one or two names that several services of a repository share. The edits are the
+first two lines, in a random order, on which such a name takes effect. Repositories without such a name are omitted.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Edit working Kafka deployments, and observe whether real servers deliver from the producer to the consumer."""
+"""Edit working Kafka deployments, and observe whether real servers deliver from the producer to the consumer.
+
+An edit changes or adds one setting of a server or a client, but never removes a client's topic or group. A quarter of
+the seeds have three servers. A message is lost if a client fails, no server runs, or nothing progresses for 10 seconds,
+without waits for a processor.
+"""
 
 from __future__ import annotations
 
