@@ -37,15 +37,38 @@ def named_results(
     """Return the results that stand for a deployment, even an unread one. Each gets its shortest distinct name."""
     shown = {_identity(finding): finding for finding in reported}
     uses = Counter(label for result in results for label in result.labels)
+    errors_in = _unowned_errors(results, reported)
     named = []
     for result, verdict in zip(results, verdicts, strict=True):
-        labels = result.labels or ([result.file] if result.file else [])
-        if labels and (result.summary.deployments or result.proof.gaps):
+        if labels := _labels(result):
             name = next((label for label in labels if uses[label] == 1), labels[-1])
             own = [shown[key] for key in dict.fromkeys(map(_identity, result.findings)) if key in shown]
+            own += (error for file in set(result.inputs) for error in errors_in.get(file, ()))
             own.sort(key=lambda finding: finding.sort_key)
             named.append(NamedResult(name, result, as_reported(verdict, own), own))
     return named
+
+
+def _labels(result: FileResult) -> Sequence[str]:
+    """Return the possible names of a result, or none if it stands for no deployment."""
+    if not (result.summary.deployments or result.proof.gaps):
+        return []
+    return result.labels or ([result.file] if result.file else [])
+
+
+def _unowned_errors(results: Sequence[FileResult], reported: Sequence[Finding]) -> dict[str, list[Finding]]:
+    """Return the errors that no deployment found itself, such as refused edits, by file.
+
+    Omit those in a shared file, because they may not affect every deployment that reads it.
+    """
+    deployments = [*filter(_labels, results)]
+    owned = {_identity(finding) for result in deployments for finding in result.findings}
+    readers = Counter(file for result in deployments for file in set(result.inputs))
+    errors = defaultdict(list)
+    for finding in reported:
+        if finding.severity is Severity.ERROR and readers[finding.file] == 1 and _identity(finding) not in owned:
+            errors[finding.file].append(finding)
+    return errors
 
 
 def _identity(finding: Finding) -> Hashable:

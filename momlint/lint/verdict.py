@@ -158,10 +158,10 @@ def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:
 
 
 def _reason(findings: Sequence[Finding]) -> str:
-    """Name the first finding behind a state."""
+    """Name the first finding behind a state, and prefer one that the report can show."""
     if not findings:
         return "a check refutes it"
-    return citation(min(findings, key=lambda finding: (finding.severity.rank, finding.sort_key)))
+    return citation(min(findings, key=lambda finding: (finding.is_hidden, finding.severity.rank, finding.sort_key)))
 
 
 def citation(finding: Finding) -> str:

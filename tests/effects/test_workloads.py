@@ -32,6 +32,8 @@ def test_a_renamed_stateful_set_names_the_queues_that_it_leaves():
 def test_a_renamed_claim_template_is_refused():
     report = check_change(BIKES, {MANIFEST: BIKES[MANIFEST].replace("name: data", "name: store")})
     assert effects_in(report) == ["MOM842 error"]
+    statuses = [(deployment.name, deployment.status) for deployment in report.verdict.deployments]
+    assert statuses == [("deploy", "failed"), ("compose.yaml", "proved")]
 
 
 def test_discard_accepts_the_loss_of_a_broker():

@@ -44,6 +44,12 @@ def test_a_formula_that_fails_for_a_failed_broker_gets_one_that_z3_confirms():
     assert (report.verdict.status, report.proof.decided_twice) == ("proved", report.proof.questions)
 
 
+def test_the_verdict_cites_the_reported_fault_of_a_default_route():
+    report = momlint.check_text(FIRST + 'routing: {tables: {oslo: {riga: ["*"]}}}')
+    assert [finding.code for finding in report.findings] == ["MOM303"]
+    assert report.verdict.requirements[0].reason.endswith("(MOM303)")
+
+
 def test_the_help_for_a_missing_standby_works():
     text = FIRST.replace("single-link", "single-broker") + "  takeover: {riga: bern%s}"
     entries = ""

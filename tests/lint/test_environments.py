@@ -41,6 +41,7 @@ def test_a_proof_is_short(journey):
     assert lines[2].startswith("Proved: ")
     assert len(lines) <= 6 + len(check().verdict.deployments)
     assert max(map(len, lines)) <= 120
+    assert " ".join(lines).count("persistent") <= 1
     in_full = " ".join(closing("--verbose"))
     for words in ("Scope: ", "Assumed: ", "z3 confirmed"):
         assert (words in " ".join(lines)) == (words in in_full)

@@ -35,6 +35,9 @@ def _durable(topology: Topology, *, has_restarts: bool) -> ProvedStatement:
     """Describe what the durable routes survive, with the conditions of the products that they use."""
     means = sorted({_LASTING[protocol] for protocol in _unknown_publishers(topology) if protocol in _LASTING})
     conditions = [f"publishers use {joined(means, 'or')}"] if means else []
+    if means == [_LASTING["amqp"]]:
+        # Queues and clients have an assumption in these words, so the short verdict states it once.
+        conditions = ["messages are persistent"]
     if has_restarts:
         event = "the restart of any one broker"
         event += ", also during the outage of a link" if topology.links else ""
