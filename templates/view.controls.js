@@ -2,7 +2,7 @@
 
 function fillSelects() {
   const option = (value, text) => h("option", { value }, text);
-  $("estate").replaceChildren(...data.estates.map((one, index) => option(index, one.name)));
+  $("estate").replaceChildren(...data.estates.map(({ label }, index) => option(index, label)));
   $("estate").parentElement.hidden = data.estates.length < 2;
   const groups = [["colour", "Declared scenarios"], ["promised", "Failures to tolerate"], ["supposed", "Simulated scenarios"]];
   const isFirst = (state, index) => index === 0 && state.kind === "supposed";
@@ -86,7 +86,11 @@ function showVerdict() {
   const isDetail = (text) => text.startsWith(" ");
   const sentences = data.verdict.filter((text) => !isDetail(text)).map((text) => h("p", {}, words(text)));
   const details = data.verdict.filter(isDetail).map((text) => h("p", { class: "small" }, words(text)));
-  const folded = details.length > MOST_DETAILS ? details.splice(1) : [];
+  // With several deployments, the details start with a line for each. Those lines are padded for a terminal.
+  const deployments = data.deployments.map(([name, result]) => h("p", { class: "small" }, h("code", {}, name), ": ", words(result)));
+  details.splice(0, deployments.length, ...deployments);
+  const unfolded = Math.min(deployments.length, MOST_DETAILS) || 1;
+  const folded = details.length > MOST_DETAILS ? details.splice(unfolded) : [];
   sentences.at(-1)?.classList.add("outcome");
   $("verdict").replaceChildren(...sentences, ...details);
   if (folded.length) $("verdict").append(h("details", {}, h("summary", { class: "small" }, `Assumptions and other details (${folded.length})`), folded));
@@ -106,7 +110,7 @@ function load(fresh) {
   const notices = data.failures.concat(first ? data.estates.flatMap((one) => one.notes) : []);
   document.querySelectorAll(".left-out").forEach((one) => one.remove());
   if (notices.length) $("below").prepend(h("div", { class: "left-out small" }, notices.map((one) => h("p", {}, one))));
-  if (!first) data.estates.push(prepare({ name: "", kind: "none", noun: { singular: "broker", plural: "brokers" }, boxes: [], connectors: [], legend: [], expanded: [], expansions: [], firstExpansion: null, parts: [], routes: [], covered: [], brokers: [], links: [], topics: [], states: [{ name: "", kind: "supposed", links: [], brokers: [] }], ways: [], pairs: [], notes: [], width: 0, height: 0 }));
+  if (!first) data.estates.push(prepare({ name: "", label: "", kind: "none", noun: { singular: "broker", plural: "brokers" }, boxes: [], connectors: [], legend: [], expanded: [], expansions: [], firstExpansion: null, parts: [], routes: [], covered: [], brokers: [], links: [], topics: [], states: [{ name: "", kind: "supposed", links: [], brokers: [] }], ways: [], pairs: [], notes: [], width: 0, height: 0 }));
   listRequirements();
   openEstate(0);
 }

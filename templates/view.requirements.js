@@ -14,6 +14,13 @@ function summaryOf(requirement) {
   return { result, says, example };
 }
 
+// Environments often repeat a requirement, so a page with several diagrams also names the diagram.
+function requirementLocation(requirement) {
+  const location = `${short(requirement.file)}:${requirement.line}`;
+  const diagram = data.estates[requirement.estate];
+  return diagram && data.estates.length > 1 ? `${location} in ${diagram.name}` : location;
+}
+
 function listRequirements() {
   const { requirements } = data;
   $("required").hidden = !requirements.length;
@@ -21,7 +28,7 @@ function listRequirements() {
   $("requirements").replaceChildren(...requirements.slice(0, MOST_ROWS).map((requirement, index) => h("li", { class: requirement.state },
     h("button", { type: "button", "data-requirement": index, onclick: () => chooseRequirement(index) },
       h("span", { class: `chip ${requirement.state}`, "data-state": requirement.state }, STATES[requirement.state]), " ",
-      h("code", {}, requirement.topic), " ", h("span", { class: "at" }, `${short(requirement.file)}:${requirement.line}`),
+      h("code", {}, requirement.topic), " ", h("span", { class: "at" }, requirementLocation(requirement)),
       requirement.reason ? h("div", { class: "small" }, words(`${capital(requirement.reason)}.`)) : "",
       h("div", { class: "small here" })))));
   if (requirements.length > MOST_ROWS) $("requirements").append(h("li", { class: "small" }, `The ${MOST_ROWS} worst are listed.`));

@@ -76,6 +76,8 @@ class PageContent(NamedTuple):
     networks: list[list[LoadedTopology]]
     #: The findings that the report has merged into one of another diagram, each with the index of its own.
     repeats: Sequence[tuple[int, Finding]] = ()
+    #: For each diagram, the name of its deployment in the verdict, or an empty string.
+    deployment_names: Sequence[str] = ()
 
     @property
     def topologies(self) -> list[LoadedTopology]:
@@ -124,7 +126,16 @@ def gather(
         for repeat in finding.repeats
         if (own := deployed.get(_identity(repeat))) is not None and own != owner
     ]
-    content = PageContent(report, [], findings, SourceLocations(opened), networks[:MAX_TOPOLOGIES], repeats)
+    drawn = networks[:MAX_TOPOLOGIES]
+    content = PageContent(
+        report=report,
+        pictures=[],
+        findings=findings,
+        places=SourceLocations(opened),
+        networks=drawn,
+        repeats=repeats,
+        deployment_names=_deployment_names(checked, drawn, report),
+    )
     for number in range(len(content.networks)):
         progress(f"drawing topology {number + 1} of {len(content.networks)}")
         content.pictures.append(_diagram(content, number, options, looking, wanted=pairs))
@@ -191,6 +202,18 @@ def _deployment_owners(
             if len(fitting) == 1 and not finding.is_hidden:
                 owners.setdefault(_identity(finding), fitting[0])
     return owners
+
+
+def _deployment_names(
+    checked: Sequence[tuple[Opened, FileResult]], networks: Sequence[Sequence[LoadedTopology]], report: Report
+) -> list[str]:
+    """Return the name that the verdict gives to the deployment of each network, or an empty string."""
+    in_verdict = {deployment.name for deployment in report.verdict.deployments}
+    names = {}
+    for unit, result in checked:
+        for loaded in unit.topologies:
+            names[id(loaded)] = next((label for label in result.labels if label in in_verdict), "")
+    return [names[id(parts[0])] for parts in networks]
 
 
 def _owner(finding: Finding, networks: Sequence[Sequence[LoadedTopology]]) -> int | None:

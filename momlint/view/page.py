@@ -142,7 +142,7 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         _finding(finding, owner, pictures, indices)
         for finding, owner in zip(gathered.report.findings, gathered.findings, strict=True)
     ]
-    topologies = [_topology(picture) for picture in pictures]
+    topologies = [_topology(picture, name) for picture, name in zip(pictures, gathered.deployment_names, strict=True)]
     _add_coverage(topologies, gathered)
     spots = gathered.places.spots
     units = map(gathered.places.unit_of, gathered.topologies)
@@ -151,6 +151,7 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         "version": __version__,
         "summary": {key: getattr(gathered.report.summary, key) for key in ("errors", "warnings", "notes", "undecided")},
         "verdict": verdict_lines(gathered.report),
+        "deployments": _deployments(gathered.report),
         "status": gathered.report.verdict.status.value,
         "hasEnvironments": all(unit is not None and unit.deployment is not None for unit in units),
         "failures": gathered.report.failures,
@@ -160,6 +161,14 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         "lines": _lines(gathered.report, spots),
         "estates": topologies,
     }
+
+
+def _deployments(report: Report) -> list[tuple[str, str]]:
+    """Return the name and result of each deployment that has a line in the verdict."""
+    deployments = report.verdict.deployments
+    if len(deployments) < 2:
+        return []
+    return [(printable(mask(entry.name)), printable(mask(entry.result))) for entry in deployments]
 
 
 def _masked(picture: Picture) -> Picture:
@@ -212,10 +221,14 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
     return entries
 
 
-def _topology(picture: Picture) -> dict[str, Any]:
+def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
     """Convert a diagram to the JSON data that the page's script reads."""
+    label = picture.name
+    if deployment_name and picture.name not in deployment_name:
+        label += f" ({mask(deployment_name)})"
     return {
         "name": picture.name,
+        "label": label,
         "file": picture.file,
         "kind": picture.kind,
         "noun": picture.noun._asdict(),

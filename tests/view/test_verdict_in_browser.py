@@ -290,3 +290,19 @@ def test_a_finding_opens_its_own_environment_and_scenario(browser: Browser, tmp_
         assert [option.get_attribute("textContent") for option in options] == selected
     arrows = ["booking-api > bookings", "bookings > invoicer", "invoicer > mail", "outbox > mailer"]
     assert browser.execute_script(_READ_ARROWS) == arrows
+
+
+def test_a_shared_fault_shows_each_environment_and_the_wrong_value(
+    browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "deploy").mkdir()
+    monkeypatch.chdir(tmp_path / "deploy")
+    show(browser, tmp_path, journey("bikes", ("deploy/rabbitmq/definitions.json", "ride.finished", "ride.ended")))
+    assert texts(browser, "#verdict p.small")[:2] == [
+        "compose.yaml: Fails with 1 undelivered subscription.",
+        "deploy: Fails with 1 undelivered subscription.",
+    ]
+    environments = [location.partition(" in ")[2] for location in texts(browser, "#requirements .fails .at")]
+    assert texts(browser, "#estate option") == [f"{environments[0]} (compose.yaml)", environments[1]]
+    excerpt, value = (browser.find_element("css selector", f"#detail {tag}").rect for tag in ("pre", "mark"))
+    assert value["x"] + value["width"] <= excerpt["x"] + excerpt["width"]
