@@ -10,7 +10,7 @@ import pytest
 
 from momlint.version import __version__
 from tests.docs.pages import commands
-from tests.docs.walking import steps
+from tests.docs.walking import Walk, steps
 from tests.installation import hook_projects as git_hooks
 from tests.installation import installing as packaging
 from tests.support.paths import CHECKOUT
@@ -31,16 +31,18 @@ def test_the_tutorial_works_in_a_new_environment(kind: str, request: pytest.Fixt
     assert version == f"momlint {__version__}"
     assert Path(program).is_relative_to(tmp_path)
 
+    walk = Walk(tmp_path, page="")  # A reader who has only the wheel has no examples.
     exit_codes = []
     for step in tutorial:
         if step.title:
-            (tmp_path / step.title).parent.mkdir(exist_ok=True)
-            (tmp_path / step.title).write_text(step.body, encoding="utf-8")
+            walk.save(step.language, step.title, step.body)
         for command, shown in commands(step.body):
-            result = packaging.run(program, *shlex.split(command)[1:], cwd=tmp_path)
+            if walk.prepare(command):
+                continue
+            result = packaging.run(program, *shlex.split(command)[1:], cwd=walk.folder)
             assert result.stdout == shown, result.stderr
             exit_codes.append(result.returncode)
-    assert exit_codes == [0, 1, 0, 0, 1, 0, 0, 0]
+    assert exit_codes == [0, 1, 0, 0, 0, 1, 0]
 
 
 @pytest.mark.parametrize("page", ["README.md", "docs/guides/run-in-ci.md"])
