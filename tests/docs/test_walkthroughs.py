@@ -51,6 +51,8 @@ def test_a_walkthrough_prints_the_documented_output(path: Path, tmp_path: Path) 
                 assert ran.returncode in {0, 1, 3}, ran.stderr
                 assert shown.rstrip() == ran.stdout.rstrip(), f"{name(path)}:{step.line}: {command}"
                 done += 1
+            if "$ momlint init\n" in step.body and after.language == "yaml" and not after.title:
+                assert after.body in (walk.folder / "topology.yaml").read_text(encoding="utf-8"), "the draft differs"
         elif step.language == "python":
             program = subprocess.run(
                 [sys.executable, "-"],
