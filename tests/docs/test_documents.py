@@ -43,7 +43,6 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capture
 
 
 @pytest.mark.parametrize("block", blocks("console", apart_from=re.compile(r'^```\w+ title="', re.MULTILINE)))
-@pytest.mark.exhaustive(3)
 @pytest.mark.slow
 def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Here) -> None:
     shutil.copytree(CHECKOUT / "examples", tmp_path / "examples")
