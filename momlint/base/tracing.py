@@ -1,7 +1,7 @@
 """Lists what one step of a run consults, so that the cache can reuse the result of that step.
 
-A step is the reading of one root module, or the check of one deployment. `momlint.base.recording` reports each access
-to the file system, and `momlint.base.read_cache` each use of an earlier result. This module imports nothing from
+A step reads one root module, evaluates one script or checks one deployment. `momlint.base.recording` reports each
+access to the file system, and `momlint.base.read_cache` each use of an earlier result. This module imports nothing from
 momlint.
 """
 
@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol, TypeAlias, TypeVar
+
+T = TypeVar("T")
 
 #: The name and the arguments of a query that `momlint.cache.answers` can repeat.
 Query: TypeAlias = tuple[Any, ...]
@@ -28,6 +30,9 @@ class StepStore(Protocol):
     def put(self, key: str, value: object, queries: Collection[Query]) -> None:
         """Store a result, if it is plain data without secrets and its queries can be repeated."""
 
+    def reused(self, name: object, evaluate: Callable[[], T]) -> T:
+        """Implement `reusable`."""
+
 
 #: Opens the store of the current run, if that has a cache.
 STORE: ContextVar[Callable[[], StepStore] | None] = ContextVar("store", default=None)
@@ -37,6 +42,15 @@ def current_store() -> StepStore | None:
     """Return the store of the current run, or None if it has no cache."""
     open_store = STORE.get()
     return open_store() if open_store else None
+
+
+def reusable(name: object, evaluate: Callable[[], T]) -> T:
+    """Call a function, or return its result from an earlier run. The `repr` of `name` says roughly what it evaluates.
+
+    The function may read files and mark credentials. It must not change the values that it has bound.
+    """
+    store = current_store()
+    return store.reused(name, evaluate) if store else evaluate()
 
 
 class StepTrace:

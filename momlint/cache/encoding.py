@@ -38,9 +38,9 @@ _MODULES = frozenset(
         "momlint.verdict",
     )
 )
-_COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
+COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
 _MAX_LAZY_ITEMS = 1000
-_NUMBERS = (int, float, bool, type(None))
+NUMBERS = (int, float, bool, type(None))
 
 
 class Unstorable(Exception):
@@ -58,7 +58,7 @@ def encode(value: Any, secrets: Iterable[str] = ()) -> Any:
 
 def _encoded(value: Any, strings: set[str]) -> Any:
     kind = type(value)
-    if kind in _NUMBERS:
+    if kind in NUMBERS:
         return value
     if isinstance(value, str) and kind is not Phrase and kind.__module__ not in _MODULES:
         strings.add(value[:])
@@ -70,7 +70,7 @@ def _encoded(value: Any, strings: set[str]) -> Any:
 def _parts(value: Any) -> tuple[str, Iterable[object]]:
     """Return the class label and the items of a collection or record. Raise `Unstorable` for any other value."""
     kind = type(value)
-    if _COLLECTIONS.get(kind.__name__) is kind:
+    if COLLECTIONS.get(kind.__name__) is kind:
         return kind.__name__, value
     if kind is dict:
         return "dict", chain.from_iterable(value.items())
@@ -107,8 +107,8 @@ def decode(encoded: Any) -> Any:
         return encoded
     label, *rest = encoded
     parts = [decode(part) if type(part) is list else part for part in rest]
-    if label in _COLLECTIONS:
-        return _COLLECTIONS[label](parts)
+    if label in COLLECTIONS:
+        return COLLECTIONS[label](parts)
     if label == "dict":
         return dict(zip(parts[::2], parts[1::2], strict=True))
     return Phrase(*parts) if label == "phrase" else _record_class(label)(*parts)

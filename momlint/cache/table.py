@@ -7,14 +7,16 @@ a file system query followed by its answer (see `momlint.cache.answers`).
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from itertools import islice
-from typing import Any
+from typing import Any, TypeVar
 
 from momlint.base.tracing import Query
 from momlint.cache.answers import MALFORMED, Answers, is_repeatable
 from momlint.cache.encoding import Unstorable, decode, encode
 from momlint.inputs.model import Workspace
+
+T = TypeVar("T")
 
 #: The total length of the records of a table. It must fit one cache entry.
 MAX_CHARACTERS = 40_000_000
@@ -60,6 +62,12 @@ class StepTable:
         if all(fact[-1] is not None for fact in facts):
             self._used[key] = json.dumps([facts, encoded], separators=(",", ":"))
             self.has_changed = True
+
+    def reused(self, name: object, evaluate: Callable[[], T]) -> T:
+        """Return the stored result of a slow function, or else call it."""
+        from momlint.cache.evaluations import reused
+
+        return reused(self, name, evaluate)
 
     def records(self) -> dict[str, str]:
         """Return this run's records, and then earlier ones, which serve other options or another branch."""

@@ -267,7 +267,9 @@ class ContainerPaths(Sequence[str]):
             remaining -= len(entries)
             if remaining < 0:
                 message = phrase("mount-search-limit", limit=MAX_LISTED, target=mount.target)
-                self._problems.append(mount.at.problem(message, "check a clean checkout, or mount a smaller folder"))
+                problem = mount.at.problem(message, "check a clean checkout, or mount a smaller folder")
+                if problem not in self._problems:  # Copies share the list.
+                    self._problems.append(problem)
                 return
 
 

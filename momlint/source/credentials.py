@@ -8,6 +8,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import TypeAlias
 from urllib.parse import unquote
 
 from momlint.base.credentials import credentials_of
@@ -24,12 +27,38 @@ _MAX_LOCATED = 50
 _MAX_GROWTH = 12
 _REFERENCE = re.compile(r"\$[\w{(]|\{\{|<%")
 
+#: A text, with the offsets or the value of one of its credentials.
+Mark: TypeAlias = tuple[Text, tuple[int, int] | str]
+
+_COLLECTORS: ContextVar[tuple[set[Mark], ...]] = ContextVar("collectors of marks", default=())
+
+
+@contextmanager
+def collecting_marks() -> Iterator[set[Mark]]:
+    """Collect the marks of a block. A run that takes the block's result from the cache must add them again."""
+    marks: set[Mark] = set()
+    token = _COLLECTORS.set((*_COLLECTORS.get(), marks))
+    try:
+        yield marks
+    finally:
+        _COLLECTORS.reset(token)
+
+
+def add_mark(text: Text, credential: tuple[int, int] | str) -> None:
+    """Add a range or a value to the credentials of a text."""
+    if isinstance(credential, str):
+        credentials_of(text.lines).values.add(credential)
+    else:
+        credentials_of(text.lines).ranges.add(credential)
+    for marks in _COLLECTORS.get():
+        marks.add((text, credential))
+
 
 def mark(text: Text, start: int, end: int) -> None:
     """Record that the characters of `text` from `start` to `end` are a credential."""
     if "\r" in text.text:
         start, end = (offset - text.text.count("\r\n", 0, offset) for offset in (start, end))
-    credentials_of(text.lines).ranges.add((start, end))
+    add_mark(text, (start, end))
 
 
 def mark_written(value: str, text: Text, start: int, end: int) -> bool:
@@ -45,7 +74,8 @@ def mark_value(value: str, texts: Iterable[Text]) -> None:
     """Record that `value` is a credential wherever one of `texts` has it, also without URL encoding."""
     forms = {form for form in (value, unquote(value)) if len(form) >= MIN_VALUE and any(map(str.isalnum, form))}
     for text in texts:
-        credentials_of(text.lines).values.update(forms)
+        for form in forms:
+            add_mark(text, form)
 
 
 def passwords(text: str) -> Iterator[tuple[int, int]]:

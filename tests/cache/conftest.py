@@ -13,5 +13,6 @@ def check(run, monkeypatch, tmp_path):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "home"))
     # A test checks its files at once, and changes them only between runs.
     monkeypatch.setattr("momlint.base.recording.TICK_NANOSECONDS", -1)
+    monkeypatch.setattr("momlint.cache.evaluations.MIN_SECONDS", 0)
     write(CHAIN)
     return Cached(run, monkeypatch, tmp_path)

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Mapping
+from copy import copy
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from momlint.base.loading import lazy_pattern
+from momlint.base.tracing import reusable
 from momlint.formats.filesystem import ContainerFiles
 from momlint.formats.model import Project, Service
 from momlint.source.origin import Sourced
@@ -27,21 +29,37 @@ def evaluate_containers(
     Each service gets the files that its commands write, and only the command that starts its broker. API calls become
     set-ups. `variables` take precedence over the containers' values.
     """
-    commands = [_command(service, products) for service in project.services]
-    needs_evaluation = partial(_needs_evaluation, products=products)
-    if not any(map(needs_evaluation, project.services, commands)):
+    names = [service.name for service in project.services if _needs_evaluation(service, products)]
+    if not names:
         return
+    evaluate = partial(_evaluated, project, variables, products, is_compose=is_compose)
+    result = reusable(("containers", project.file, names), evaluate)
+    project.services, project.setups, project.problems = result.services, result.setups, result.problems
+    project.texts, project.origins = result.texts, result.origins
+    project.covers |= result.covers
+
+
+def _evaluated(original: Project, variables: Mapping[str, str], products: Products, *, is_compose: bool) -> Project:
+    """Return an evaluated copy of a project. Its variants share the objects of the original."""
     from momlint.formats.scripts.startup import Startups
 
-    # The variants of a project share these objects.
-    project.services = [replace(service) for service in project.services]
-    project.texts, project.origins, project.problems = {**project.texts}, {**project.origins}, [*project.problems]
-    project.setups = [*project.setups]
+    project = replace(
+        original,
+        services=[replace(service) for service in original.services],
+        setups=[*original.setups],
+        problems=[*original.problems],
+        texts={**original.texts},
+        origins={**original.origins},
+        covers={*original.covers},
+    )
     startups = Startups(project, variables, products, is_compose=is_compose)
-    for service, command in zip(project.services, commands, strict=True):
-        if needs_evaluation(service, command):
-            startups.evaluate(service, command)
+    for service in project.services:
+        if _needs_evaluation(service, products):
+            # The paths are listed on first use, and the original must stay as it is.
+            service.container = service.container._replace(paths=copy(service.container.paths))
+            startups.evaluate(service, _command(service, products))
     startups.cover_packaging()
+    return project
 
 
 def _command(service: Service, products: Products) -> list[Sourced]:
@@ -59,10 +77,11 @@ def _command(service: Service, products: Products) -> list[Sourced]:
     return [words[0], *(container.command or words[1:])]
 
 
-def _needs_evaluation(service: Service, command: list[Sourced], products: Products) -> bool:
+def _needs_evaluation(service: Service, products: Products) -> bool:
     if service.is_application:
         return False
     has_steps = service.init or service.post_start or service.build
+    command = _command(service, products)
     return isinstance(service.files, ContainerFiles) and bool(has_steps or not _is_plain(command, products))
 
 

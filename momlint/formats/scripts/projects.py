@@ -13,11 +13,13 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
 from momlint.base.access import Access
 from momlint.base.loading import lazy_pattern, load
 from momlint.base.phrasing import phrase
 from momlint.base.screening import NameTest, read_if_matching
+from momlint.base.tracing import reusable
 from momlint.findings import Problem
 from momlint.formats import unread
 from momlint.formats.filesystem import names_in
@@ -128,6 +130,10 @@ def run_script(
 
 def _project(file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
     """Return a script's project, or None if it does nothing that momlint reads. `unread` still scans such a script."""
+    return reusable(("script", file), partial(_evaluated, file, access, variables, products))
+
+
+def _evaluated(file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
     text = decode(access.read(file))[0]
     project, at = Project(file, texts={file: text}), Scalar("", PackagingFile(file, text, folder_of(file)))
     run = run_script(at, access, variables, products)

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from functools import cache, partial
 from hashlib import blake2b
 from types import BuiltinFunctionType, FunctionType, MappingProxyType, MethodType
-from typing import Any
+from typing import Any, NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.recording import Recording
@@ -27,6 +27,7 @@ _LITERALS = frozenset((str, int, float, bool, bytes, type(None), range))
 _ATTRIBUTES = {
     "momlint.source.decoding.Text": ("text",),
     "momlint.formats.exchange.Joinable": ("service",),
+    "momlint.formats.filesystem.ContainerFiles": ("mounts", "working_dir", "access"),
     "momlint.formats.known_products.Products": (),
     "momlint.formats.model.CustomResource": (),
     "momlint.formats.model.ServiceDefinition": (),
@@ -43,6 +44,25 @@ def fingerprint(value: object) -> str | None:
         return _Walk().digest(value)
     except (_Opaque, RecursionError):
         return None
+
+
+class Inventory(NamedTuple):
+    """The fingerprint of a value, and what it contains. Values with equal digests list it in the same order."""
+
+    digest: str
+    objects: list[object]
+    strings: list[str]
+
+
+def inventory_of(value: object) -> Inventory | None:
+    """Return the inventory of a value, or None if it has no fingerprint."""
+    walk = _Walk()
+    try:
+        digest = walk.digest(value)
+    except (_Opaque, RecursionError):
+        return None
+    texts = (part.decode(errors="replace") if isinstance(part, bytes) else part for part in walk.parts)
+    return Inventory(digest, walk.objects, [text for text in texts if isinstance(text, str)])
 
 
 @contextmanager
@@ -64,16 +84,17 @@ class _Walk:
     """Flattens a value to literals. An object that occurs again becomes the number of its first occurrence."""
 
     def __init__(self) -> None:
-        self._parts: list[object] = []
-        #: By id, the number of each object, and the object itself so that its id is not reused.
-        self._seen: dict[int, tuple[int, object]] = {}
+        self.parts: list[object] = []
+        self.objects: list[object] = []
+        #: By id, the number of each mutable object. `objects` keeps its id from being reused.
+        self._seen: dict[int, int] = {}
 
     def digest(self, value: object) -> str:
         self._add((value,))
-        return blake2b(ascii(self._parts).encode(), digest_size=16).hexdigest()
+        return blake2b(ascii(self.parts).encode(), digest_size=16).hexdigest()
 
     def _add(self, values: Iterable[object]) -> None:
-        parts = self._parts
+        parts = self.parts
         for value in values:
             kind: type = type(value)
             if kind in _LITERALS:
@@ -82,9 +103,10 @@ class _Walk:
             if not isinstance(value, tuple | frozenset | str):
                 if id(value) in self._seen:
                     # A list marks a back-reference.
-                    parts.append([self._seen[id(value)][0]])
+                    parts.append([self._seen[id(value)]])
                     continue
-                self._seen[id(value)] = len(self._seen), value
+                self._seen[id(value)] = len(self._seen)
+            self.objects.append(value)
             label, contents_of = _reader_of(kind)
             parts.append(label)
             self._add(contents_of(value))

@@ -5,7 +5,11 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 
+from momlint.base.access import Access
+from momlint.base.tracing import reusable
+from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.commands.evaluation import MAX_CHARACTERS, evaluate
 from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.formats.printed import without_printed
@@ -51,8 +55,8 @@ def commands_in(source: PackagingFile, repository: ManifestRepository) -> Iterat
     calls: list[Sequence[Str]] = []
     # Evaluate a shell script within the size limit if it has a Helm command, or a call such as `helm "$@"`.
     if not file.endswith(_NOT_SHELL) and len(text) <= MAX_CHARACTERS and (written or re.search(r"helm +\"?\$", text)):
-        shell = evaluate(source, repository.access, repository.variables, repository.products)
-        calls += (call.words[1:] for call in shell.calls if call.program in ("helm", "helm3"))
+        read = partial(_evaluated_calls, source, repository.access, repository.variables, repository.products)
+        calls += reusable(("helm", source.file), read)
     places = {
         piece.start for words in calls for word in words for piece in word.pieces if piece.source.file == source.file
     }
@@ -67,6 +71,13 @@ def commands_in(source: PackagingFile, repository: ManifestRepository) -> Iterat
     # The output of `helm template` is a release only if the file applies it.
     is_applied = _APPLIES.search(text) is not None
     yield from (words for words in calls if is_applied or "template" not in (word.value for word in words[:3]))
+
+
+def _evaluated_calls(
+    source: PackagingFile, access: Access, variables: Mapping[str, str], products: Products
+) -> list[Sequence[Str]]:
+    shell = evaluate(source, access, variables, products)
+    return [call.words[1:] for call in shell.calls if call.program in ("helm", "helm3")]
 
 
 def _blank(match: re.Match[str]) -> str:

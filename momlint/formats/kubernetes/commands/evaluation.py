@@ -6,10 +6,12 @@ import contextlib
 import os
 import re
 from collections.abc import Iterator, Mapping
+from functools import partial
 from itertools import filterfalse
 
 from momlint.base.access import Access
 from momlint.base.screening import NameTest, read_if_matching
+from momlint.base.tracing import reusable
 from momlint.formats.filesystem import names_in, open_source
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes.commands.kubectl import Commands, read_commands
@@ -75,10 +77,13 @@ class DeploymentScripts:
 
     def _read(self, source: PackagingFile) -> Commands:
         if source.file not in self._commands:
-            self._commands[source.file] = read_commands(
-                source, evaluate(source, self._access, self._variables, self._products)
-            )
+            read = partial(_commands_of, source, self._access, self._variables, self._products)
+            self._commands[source.file] = reusable(("commands", source.file), read)
         return self._commands[source.file]
+
+
+def _commands_of(source: PackagingFile, access: Access, variables: Mapping[str, str], products: Products) -> Commands:
+    return read_commands(source, evaluate(source, access, variables, products))
 
 
 def _deploying(sources: list[PackagingFile]) -> Iterator[PackagingFile]:

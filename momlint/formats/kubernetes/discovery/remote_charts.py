@@ -45,6 +45,8 @@ class RemoteCharts:
         products = self._products
         if not any(map(data.__contains__, self._signs)):
             return
+        if all(map(_is_definition, data.strip().removeprefix(b"---").split(b"\n---"))):
+            return
         if not (products.distributions.is_mentioned(data.decode("latin-1")) or products.may_hold_address(data)):
             return
         try:
@@ -130,6 +132,11 @@ class RemoteCharts:
         """Return the names of the repository's own charts. The Helm reader accounts for their releases."""
         charts = (file for file in self._repository.files if os.path.basename(file) == "Chart.yaml")
         return {text_of(body, "name") for file in charts for body in self._repository.documents(file)}
+
+
+def _is_definition(document: bytes) -> bool:
+    """Return whether a document is a CustomResourceDefinition. It is long, and installs nothing."""
+    return re.findall(rb"\nkind: *(\w*)", document) == [b"CustomResourceDefinition"]
 
 
 def unaccounted(workloads: Sequence[UnreadWorkload], project: Project) -> list[UnreadWorkload]:
