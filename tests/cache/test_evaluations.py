@@ -37,10 +37,9 @@ docker exec mq rabbitmqctl set_parameter shovel s "{\"src-uri\": \"amqp://app:$W
     entrypoint: [sh, /start.sh]
 """,
     "edge/start.sh": f"""#!/bin/sh
-bridge() {{
-  printf 'connection up\\naddress hub.example.org\\nremote_password %s\\n%s\\n' "$1" "$2" > /tmp/m.conf
-}}
-bridge {WORD} 'topic a/#/b out'
+login() {{ curl -u "admin:$1" https://hub.example.org/ready; }}
+printf 'connection up\\naddress hub.example.org\\n' > /tmp/m.conf
+login {WORD}; echo 'topic a/#/b out' >> /tmp/m.conf
 exec mosquitto -c /tmp/m.conf
 """,
     "pods/mq.yaml": POD,
@@ -95,7 +94,7 @@ def test_a_stored_script_still_masks_its_password(check, evaluated):
     # Another option repeats the checks of the deployments.
     output = str(check("--ignore", "MOM816"))
     assert "a/#/b" in output
-    assert "bridge " in output
+    assert "login " in output
     assert WORD not in output
 
 
