@@ -2,6 +2,7 @@
 
 import gc
 import io
+import itertools
 import os
 import sys
 from collections import Counter
@@ -19,6 +20,13 @@ from tests.support.commands import Ran, Run
 
 #: The fast tier runs this many cases of a test.
 FAST_CASES = 2
+#: A costly session fixture → the group of the tests that use it. A group runs in one process.
+FIXTURE_GROUPS = {"needs_spark": "spark", "hooks": "pre-commit"}
+_folder_numbers = itertools.count()
+
+# The command line makes similar settings for its own process.
+gc.set_threshold(50_000)
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 
 # Tests of the cache turn it on, with a folder of their own.
 os.environ["MOMLINT_NO_CACHE"] = "1"
@@ -64,6 +72,24 @@ def pytest_collection_modifyitems(config, items):
             item.add_marker(pytest.mark.slow)
     config.hook.pytest_deselected(items=left_out)
     items[:] = kept
+    for item in kept:
+        # tests/brokers has its own groups.
+        if not item.nodeid.startswith("tests/brokers/"):
+            item.add_marker(pytest.mark.xdist_group(_group_of(item)))
+
+
+def _group_of(item: pytest.Function) -> str:
+    """Return the group of a test for ``--dist loadgroup``. By default, the tests of a file stay together."""
+    for fixture, group in FIXTURE_GROUPS.items():
+        if fixture in item.fixturenames:
+            return group
+    return item.module.__name__
+
+
+@pytest.fixture
+def tmp_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Create an empty folder. pytest's own fixture lists the folders of all earlier tests to choose a name."""
+    return tmp_path_factory.mktemp(f"{request.node.originalname[:25]}_{next(_folder_numbers)}", numbered=False)
 
 
 @pytest.fixture

@@ -23,6 +23,8 @@ RELEASED = frozenset(
         "spread",
     }
 )
+#: Most nodes are of these types, which can have no habit.
+LEAVES = (ast.Name, ast.Constant, ast.expr_context, ast.alias)
 
 
 def habits(node):
@@ -45,7 +47,8 @@ def habits(node):
 
 
 def habits_in(text):
-    return [habit for node in ast.walk(ast.parse(text)) for habit in habits(node)]
+    nodes = (node for node in ast.walk(ast.parse(text)) if not isinstance(node, LEAVES))
+    return [habit for node in nodes for habit in habits(node)]
 
 
 @pytest.mark.slow

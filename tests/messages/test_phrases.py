@@ -29,7 +29,16 @@ FRONT_ENDS = ("cli", "lsp", "studio", "view", "report", "flow", "fixing")
 @cache
 def nodes() -> list[tuple[str, ast.AST]]:
     files = [file for file in PACKAGE.rglob("*.py") if file.relative_to(PACKAGE).parts[0] not in FRONT_ENDS]
-    return [(str(file), node) for file in files for node in ast.walk(ast.parse(file.read_bytes()))]
+    kinds = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.Call)
+    trees = {str(file): ast.parse(file.read_bytes()) for file in files}
+    return [(file, node) for file, tree in trees.items() for node in ast.walk(tree) if isinstance(node, kinds)]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _release_nodes() -> Iterator[None]:
+    """Free the syntax trees, which every later garbage collection would scan."""
+    yield
+    nodes.cache_clear()
 
 
 def callee(call: ast.Call) -> str:

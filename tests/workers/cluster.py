@@ -74,7 +74,8 @@ class Cluster:
             **os.environ,
             "SPARK_HOME": _HOME,
             "SPARK_LOCAL_IP": "127.0.0.1",
-            "SPARK_DAEMON_JAVA_OPTS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1",
+            # The executors inherit these options.
+            "JAVA_TOOL_OPTIONS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1",
         }
         with open(self.folder / f"{name}.log", "wb") as log:
             command = [os.path.join(_HOME, "bin", "spark-class"), f"org.apache.spark.deploy.{kind}"]

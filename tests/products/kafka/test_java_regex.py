@@ -53,7 +53,9 @@ def test_automata_agree_with_java():
     expressions = ["".join(rng.choices(PIECES.split(), k=rng.randint(1, 6))) for _ in range(10_000)]
     names = sorted({"".join(rng.choices("aaabbA1.-", k=rng.randint(1, 4))) for _ in range(150)})
     write({"Oracle.java": ORACLE})
-    rows = subprocess.check_output(["java", "Oracle.java", *names], input="\n".join(expressions), text=True).split()
+    rows = subprocess.check_output(
+        ["java", "-XX:TieredStopAtLevel=1", "Oracle.java", *names], input="\n".join(expressions), text=True
+    ).split()
     sets, seen = TopicSets(Language("kafka")), Counter()
     previous, previous_row = whole(sets.language.filter("a*")), [str(int(name[0] == "a")) for name in names]
     for expression, row in zip(expressions, rows, strict=True):
