@@ -26,13 +26,13 @@ from tests.effects.revisions import (
     shovel_entry,
     stream,
 )
-from tests.support.budget import examples
+from tests.support.budget import ALL
 from tests.support.ports import free_ports
 from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 
-EDITS = examples(100)
+EDITS = 100 if ALL else 20
 SECTIONS = ("exchanges", "queues", "bindings", "policies", "parameters")
 
 

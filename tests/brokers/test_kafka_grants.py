@@ -12,7 +12,7 @@ import pytest
 from tests.brokers.kafka import cluster, running
 from tests.products.kafka.clients import client, hops, random_acl
 from tests.products.kafka.strimzi_clusters import secured, user
-from tests.support.budget import examples
+from tests.support.budget import ALL
 from tests.support.repositories import write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
@@ -74,7 +74,9 @@ def predictions(acls: Acls, allows_unlisted: bool) -> Iterator[tuple[str, str, b
 @pytest.mark.parametrize("allows_unlisted", [False, True])
 def test_kafka_allows_what_momlint_expects(allows_unlisted: bool) -> None:
     chance = random.Random(f"grants {allows_unlisted}")
-    acls = {f"u{number}": [random_acl(chance) for _ in range(chance.randint(1, 7))] for number in range(examples(60))}
+    acls = {
+        f"u{number}": [random_acl(chance) for _ in range(chance.randint(1, 7))] for number in range(60 if ALL else 12)
+    }
     if allows_unlisted:
         # The topic and the group `b` stay without any ACL.
         for entries in acls.values():

@@ -15,9 +15,10 @@ from momlint.source.files import File
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program
 from tests.products.memory_files import MemoryFiles
+from tests.support.budget import ALL
 from tests.support.ports import free_ports
 
-CONFIGS = 500
+CONFIGS = 500 if ALL else 150
 GENERAL = [
     "allow_anonymous true",
     "persistence false",

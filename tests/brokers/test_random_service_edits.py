@@ -13,6 +13,7 @@ from tests.brokers.edits import dotnet, spring
 from tests.brokers.edits.client_comparison import ClientResult, breaks, client_results
 from tests.brokers.edits.client_edits import working
 from tests.brokers.edits.comparison import check, describe
+from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
 
@@ -23,7 +24,8 @@ pytestmark = pytest.mark.slow
     ids=["spring", "dotnet"],
 )
 def test_an_edit_gives_no_false_error(product: str, oracle: ModuleType, seeds: range) -> None:
-    unedited = working(product)
+    # The sample has one deployment for each broker, or for each kind of host.
+    unedited = working(product) if ALL else working(product)[::2]
     deployments = [*unedited, *map(oracle.deployment, seeds)]
     observations = list(oracle.observe(deployments))
     for deployment, observation in zip(deployments, observations, strict=True):

@@ -261,7 +261,7 @@ def test_reports_are_identical_after_random_changes(check, example):
     rng, hits = random.Random(example), 0
     shutil.copytree(CHECKOUT / "examples" / example, ".", dirs_exist_ok=True)
     write({"README.md": ""})
-    for _ in range(25 if ALL else 4):
+    for _ in range(25 if ALL else 2):
         check("-f", "json")
         hits += check.hit
         check("--changed", str(mutate(rng)))

@@ -123,7 +123,7 @@ def test_the_reports_of_a_journey_are_identical_after_random_changes(check, jour
         Path(file).unlink()
     shutil.copytree(TESTS / "journeys" / journey, ".", dirs_exist_ok=True)
     write({"tools/lint.sh": "gofmt .\n", "tools/prices.json": "[1]\n"})
-    for _ in range(25 if ALL else 5):
+    for _ in range(25 if ALL else 3):
         check("-f", "json")
         mutate(chance)
     assert check.entries()

@@ -18,7 +18,7 @@ from tests.support.commands import Run
 
 #: The results of a route that a diagram or a query tells apart, and the generator does not.
 ALIKE = {"moved": "ok", "refused": "lost", "stalled": "lost"}
-SEEDS = {"": 48, "never": 6, "durable": 4, "exempt": 9} if ALL else {"": 2, "never": 1, "durable": 1, "exempt": 1}
+SEEDS = {"": 48, "never": 6, "durable": 4, "exempt": 9} if ALL else {"": 1, "never": 1, "durable": 1, "exempt": 1}
 
 
 def drawn_statuses(page: Any, key: str) -> dict[tuple[str, str], str]:

@@ -23,7 +23,7 @@ from tests.fixing.damaged_tables import (
 )
 from tests.support.budget import ALL
 
-A_BLOCK = 20
+A_BLOCK = 20 if ALL else 6
 BLOCKS = 8 if ALL else 1
 
 

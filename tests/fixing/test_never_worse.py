@@ -11,7 +11,7 @@ from tests.analysers.routed.contract.oracle import judge, parse
 from tests.fixing.damaged_tables import fix
 from tests.support.budget import ALL
 
-A_BLOCK = 30
+A_BLOCK = 30 if ALL else 10
 BLOCKS = 20 if ALL else 2
 
 

@@ -19,7 +19,7 @@ from tests.analysers.routed.contract.oracle import judge, parse
 from tests.fixing.damaged_tables import DOUBLE, SINGLE, fix, found
 from tests.support.budget import ALL
 
-A_BLOCK = 20
+A_BLOCK = 20 if ALL else 5
 BLOCKS = 8 if ALL else 1
 _RECOVERY = re.compile(r"^      - \{to: (.*), via: (.*), colours: \[(.*)\]\}$")
 _GIVEN = re.compile(r"^      ([^-\s].*): \[(.*)\]$")

@@ -28,7 +28,7 @@ pytestmark = [
     pytest.mark.parametrize("block", range(12 if ALL else 1)),
     pytest.mark.parametrize("generate", GENERATORS),
 ]
-PER_BLOCK = 25
+PER_BLOCK = 25 if ALL else 12
 
 
 def versions(rng: random.Random, generate: Callable[..., str]) -> tuple[str, str, dict[str, Any]]:

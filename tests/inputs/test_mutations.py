@@ -17,7 +17,7 @@ from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, write
 
-PER_BLOCK = 250
+PER_BLOCK = 250 if ALL else 80
 REPOSITORIES = Path(__file__).parent / "repositories"
 EXAMPLES = CHECKOUT / "examples"
 FOLDERS = [REPOSITORIES / "rabbitmq-static-shovel", EXAMPLES / "emqx", EXAMPLES / "ansible", EXAMPLES / "nats-chart"]

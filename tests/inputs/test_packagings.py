@@ -25,7 +25,7 @@ def result(folder, files):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40 if ALL else 4))
+@pytest.mark.parametrize("seed", range(40 if ALL else 1))
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_findings_do_not_depend_on_the_packaging(product, seed, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -40,7 +40,7 @@ def findings_in(folder, findings):
 @seeded
 @every_product
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_a_copied_environment_repeats_every_finding(kind, seed):
     files = environment(kind, Random(f"copy {kind} {seed}"))
     write(files, "prod")
@@ -58,6 +58,7 @@ def test_a_copied_environment_repeats_every_finding(kind, seed):
 @seeded
 @every_product
 @pytest.mark.slow
+@pytest.mark.exhaustive(5)
 def test_an_unrelated_deployment_changes_no_finding(kind, seed):
     random = Random(f"unrelated {kind} {seed}")
     write(environment(kind, random), "prod")
@@ -121,6 +122,7 @@ def test_workers_see_the_same_deployments(runner):
 @seeded
 @every_product
 @pytest.mark.slow
+@pytest.mark.exhaustive(5)
 def test_the_host_environment_and_dns_are_not_used(kind, seed, monkeypatch):
     files = environment(kind, Random(f"host {kind} {seed}"))
     hidden = next(iter(files)).partition("/")[0]

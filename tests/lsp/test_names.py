@@ -138,7 +138,7 @@ def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(CHECKOUT)))
-@pytest.mark.exhaustive(11)
+@pytest.mark.exhaustive(29)
 def test_renaming_changes_no_verdict(file: str) -> None:
     """The findings keep their codes and lines, and the old name is no longer declared."""
     data = Path(file).read_bytes()

@@ -72,6 +72,7 @@ def test_diagnostics_follow_edits(tmp_path: Path) -> None:
         ("momlint: 1\nbrokers: 3\n", ["MOM102"]),
     ],
 )
+@pytest.mark.exhaustive(3)
 def test_broken_text_gives_its_finding(tmp_path: Path, text: str, codes: list[str]) -> None:
     async def scenario(editor: Editor) -> None:
         editor.open("a.yaml", text)

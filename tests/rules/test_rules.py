@@ -65,6 +65,7 @@ def fixture_run(case: Path, engine: str) -> object:
 @pytest.mark.parametrize(
     ("case", "engine"), [fixture_run(case, engine) for case in CASES for engine in ("auto", "graph", "smt")]
 )
+@pytest.mark.exhaustive(3)
 def test_fixture(case: Path, engine: str) -> None:
     text = case.read_text()
     # JSON has no comments.

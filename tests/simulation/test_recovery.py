@@ -209,6 +209,7 @@ def test_converged_paths_follow_the_planned_tables(first: int) -> None:
 
 @pytest.mark.parametrize("seed", range(30 if ALL else 10))
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_all_brokers_eventually_agree(seed: int) -> None:
     """Brokers converge after several random failures and recoveries, even with 10% packet loss."""
     text, costed = random_topology(seed)

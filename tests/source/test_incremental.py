@@ -186,6 +186,7 @@ def test_random_edits() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_more_random_edits() -> None:
     rng = random.Random(1943)
     assert sum(session(rng, a_text(rng), 25) for _ in range(150)) > 400

@@ -1,6 +1,6 @@
 """Limit the number of random examples in tests.
 
-Tests run a fifth of their examples by default. ``MOMLINT_TEST_ALL=1`` or ``scripts/check --all`` runs all of them.
+Tests run a tenth of their examples by default. ``MOMLINT_TEST_ALL=1`` or ``scripts/check --all`` runs all of them.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ import os
 
 #: True if tests run all their examples.
 ALL = os.environ.get("MOMLINT_TEST_ALL") == "1"
-_SHARE = 5
+_SHARE = 10
 
 
 def examples(count: int) -> int:

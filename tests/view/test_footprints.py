@@ -57,7 +57,7 @@ def contents(picture):
 
 
 @pytest.mark.parametrize("seed", range(40))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 @pytest.mark.slow
 def test_sharing_changes_no_flow_and_no_path(seed, tmp_path, monkeypatch):
     file = tmp_path / "topology.yaml"

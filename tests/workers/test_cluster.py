@@ -20,6 +20,7 @@ import pytest
 from momlint.lint import Options, lint_files
 from momlint.workers import ShardLimits, check_files
 from momlint.workers.tables import CheckBlocks
+from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, scaled
 from tests.workers.gated import Watching
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 
-COUNT = 200
+COUNT = 200 if ALL else 24
 
 
 @pytest.fixture(scope="module")

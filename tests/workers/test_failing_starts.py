@@ -57,6 +57,7 @@ def test_a_setting_that_spark_refuses(needs_spark: None, tmp_path: Path) -> None
         ("spark.serializer=no.such.Class", "java.lang.ClassNotFoundException: no.such.Class"),
     ],
 )
+@pytest.mark.exhaustive(2)
 def test_settings_that_spark_refuses_once_it_has_started(
     setting: str, words: str, needs_spark: None, tmp_path: Path
 ) -> None:

@@ -150,6 +150,7 @@ def test_a_cheap_query_is_not_distributed() -> None:
     "engine", [pytest.param("auto", marks=pytest.mark.slow), "graph", pytest.param("smt", marks=pytest.mark.slow)]
 )
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_a_split_topology_gives_the_same_report(engine: str, tmp_path: Path) -> None:
     path = tmp_path / "torus.mom.yaml"
     path.write_text(large_topology(4, 5, 60, damaged=3))

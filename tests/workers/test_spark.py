@@ -16,6 +16,7 @@ from momlint.lint import FileResult, Options, lint_files
 from momlint.workers import ShardLimits, check_files
 from momlint.workers.columns import schema
 from momlint.workers.inventory import write_inventory
+from tests.support.budget import ALL
 from tests.support.timing import scaled
 from tests.workers.gated import Watching
 from tests.workers.reports import rendered
@@ -31,7 +32,7 @@ LIMITS = ShardLimits()
 
 
 def test_many_files_give_the_same_report(spark: OnSpark, tmp_path: Path) -> None:
-    paths = [*write_many(tmp_path, 120, broken_every=10, fault_every=7), "no such file"]
+    paths = [*write_many(tmp_path, 120 if ALL else 40, broken_every=10, fault_every=7), "no such file"]
     assert rendered(check_files(paths, Options(), spark)) == rendered(lint_files(paths, Options()))
 
 

@@ -131,7 +131,7 @@ def loses_after_a_failure(deployment):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(200 if ALL else 10))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_the_verdict_covers_every_combination_of_picks(seed, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     if seed % 2:

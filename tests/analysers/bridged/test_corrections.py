@@ -191,7 +191,7 @@ def test_spelling() -> None:
 
 @pytest.mark.slow
 def test_planted_faults_are_located(tmp_path: Path) -> None:
-    trials = [plant(seed, tmp_path / str(seed)) for seed in range(5000, 5300 if ALL else 5060)]
+    trials = [plant(seed, tmp_path / str(seed)) for seed in range(5000, 5300 if ALL else 5020)]
     assert sum(trial.is_located for trial in trials) >= 0.95 * len(trials)
 
 

@@ -122,7 +122,7 @@ def all_paths(relay, longest):
 @pytest.mark.parametrize("generate", brute.GENERATORS)
 def test_random_requirements_are_certified_only_if_they_hold(generate):
     results = Counter()
-    for seed in range(4_000 if ALL else 150):
+    for seed in range(4_000 if ALL else 50):
         text, _, key, _ = with_requirement(random.Random(f"delivery {seed}"), generate)
         relay = relay_from(text)
         try:

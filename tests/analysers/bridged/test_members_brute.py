@@ -130,7 +130,7 @@ def world_of(random: Random) -> World:
 @pytest.mark.parametrize(
     "seed", [*range(6), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(6, 1000 if ALL else 45))]
 )
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_counts_and_losses_agree_with_every_combination_of_members(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     world = world_of(Random(seed))
     inlets = {("n1", "S"): Inlet(STREAM, (("#", False),))}

@@ -81,7 +81,7 @@ def findings(relay: Relay) -> tuple[list[object], Outcomes]:
 
 
 def test_pruning_changes_no_finding_about_requirements(monkeypatch: pytest.MonkeyPatch) -> None:
-    rng, count, failing = random.Random(1), 1_000 if ALL else 50, 0
+    rng, count, failing = random.Random(1), 1_000 if ALL else 16, 0
     for number in range(count):
         relay = random_fleet(rng)
         monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
@@ -137,7 +137,7 @@ def looping_connections(outcomes: Outcomes) -> set[str]:
 def test_a_skipped_scenario_or_move_has_no_new_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
     rng, skipped = random.Random(2), Counter[str]()
-    for number in range(400 if ALL else 25):
+    for number in range(400 if ALL else 10):
         relay = random_fleet(rng)
         outcomes = Outcomes(relay, "graph")
         outcomes.find_faults()

@@ -21,7 +21,7 @@ def test_following_the_help_removes_the_finding_and_loses_nothing(
     monkeypatch.chdir(tmp_path)
     rng = random.Random(25)
     counts: Counter[str] = Counter()
-    while counts["repaired"] < (500 if ALL else 20):
+    while counts["repaired"] < (500 if ALL else 6):
         names, fleet = random_fleet(rng)
         if not simulate(names, fleet).faults:
             continue

@@ -39,7 +39,7 @@ REDUCTIONS = {
     "shared failures",
 }
 #: The number of topologies in a block. Each block must exercise every reduction.
-A_BLOCK = 1000 if ALL else 200
+A_BLOCK = 1000 if ALL else 60
 
 
 @pytest.fixture(autouse=True)

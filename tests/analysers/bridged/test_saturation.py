@@ -107,7 +107,7 @@ def test_stopping_at_loops_finds_the_same_kinds_of_loop(monkeypatch: pytest.Monk
         return {analysed.topic_class.origin for analysed in outcomes.analysed if analysed.class_outcome.growth}
 
     seen = set()
-    for seed in range(600 if ALL else 40):
+    for seed in range(600 if ALL else 15):
         rng = random.Random(f"rounds {seed}")
         relay = relay_of(topology_of(rng.choice(GENERATORS)(rng)))
         if relay.asks:

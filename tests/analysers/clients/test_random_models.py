@@ -45,6 +45,7 @@ def by_oracle(oracle: Oracle) -> tuple[tuple[int, int] | None, int]:
 
 @pytest.mark.parametrize("block", range(0, 20, 1 if budget.ALL else 10))
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_backward_search_leads_to_shortest_traces(block: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """With the initial forward search disabled, the cubes alone determine the client count and guide the trace."""
     monkeypatch.setattr(deciding, "_FEW", 0)
@@ -63,6 +64,7 @@ def test_backward_search_leads_to_shortest_traces(block: int, monkeypatch: pytes
 
 @pytest.mark.slow
 @pytest.mark.parametrize("block", BLOCKS)
+@pytest.mark.exhaustive(2)
 def test_all_agree(block: int) -> None:
     for seed in range(block * BLOCK, block * BLOCK + TRIED):
         text = model(seed)

@@ -22,6 +22,7 @@ NEVER = "not true"
 
 @pytest.mark.parametrize("block", BLOCKS)
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_step_reachability_matches_the_oracle(block: int) -> None:
     taken_by_more = 0
     for seed in range(30_000 + block * BLOCK, 30_000 + (block + 1) * BLOCK):

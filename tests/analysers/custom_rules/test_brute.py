@@ -16,7 +16,7 @@ from tests.support.budget import ALL
 
 A_BLOCK = 20
 #: The number of topologies tested per block.
-TRIED = A_BLOCK if ALL else 10
+TRIED = A_BLOCK if ALL else 6
 BLOCKS = {"auto": (60, 1), "graph": (100, 1), "smt": (30, 1)}
 
 

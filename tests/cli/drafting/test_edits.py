@@ -10,6 +10,6 @@ HARD_SEEDS = (10_101, 10_079)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [*range(8), *HARD_SEEDS])
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(5)
 def test_an_edit_that_loses_a_delivery_fails_the_check(seed, tmp_path):
     assert trial(seed, tmp_path).is_caught

@@ -103,7 +103,7 @@ def generate(random: Random) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("seed", [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 100))])
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_services_match_docker_compose(compose: str, seed: int) -> None:
     files = generate(Random(seed))
     write(files)

@@ -79,7 +79,7 @@ def places(value):
 )
 def test_mutations(kind, file, documents):
     write({"all.yaml": dump(*OBJECTS), "f": "c=d\n"})
-    for seed in range(400 if os.environ.get("MOMLINT_TEST_ALL") else 15):
+    for seed in range(400 if os.environ.get("MOMLINT_TEST_ALL") else 6):
         random, changed = Random(seed), copy.deepcopy(documents)
         for parent, key in random.sample([*places(changed)], 2):
             parent[key] = random.choice(ODD)

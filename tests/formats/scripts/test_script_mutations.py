@@ -42,7 +42,7 @@ def test_a_mutated_script_causes_no_internal_error(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(state, "MAX_STEPS", 5_000)  # Many mutations loop forever.
     write({"other/mosquitto.conf": "listener 1883\n"})  # A folder without any broker is a usage error.
-    for seed in range(15_000 if ALL else 300):
+    for seed in range(15_000 if ALL else 100):
         write({"a.sh": mutated(seed), "compose.yaml": COMPOSE if seed % 2 else "services: {}"})
         if seed % 25 == 0:
             assert check().failures == [], seed

@@ -161,6 +161,7 @@ CALLS = [
 
 @pytest.mark.parametrize("seed", seeds(12))
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_an_unlisted_construct_decides_only_on_the_path_to_a_link(seed):
     random = Random(seed)
     name, harmless = unlisted_name(random), "link west east none"

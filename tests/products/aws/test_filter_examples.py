@@ -186,7 +186,7 @@ def filled(value: Any, text: str) -> Any:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40 if ALL else 4))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(4)
 def test_z3_agrees_with_the_matcher(seed: int) -> None:
     """Each example matches, and no random message refutes a proof, whatever text replaces the symbol."""
     rng, event, symbols = random.Random(seed), seed % 2 == 0, seed % 4 == 3 or seed % 8 == 2

@@ -55,6 +55,7 @@ def findings(file: Path, engine: str | None) -> list[dict[str, Any]]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.exhaustive(2)
 def test_the_query_agrees_with_the_walker_and_with_the_graph_engine(seed: int, tmp_path: Path) -> None:
     deployment = tolerant(seed)
     file = write(deployment, tmp_path)

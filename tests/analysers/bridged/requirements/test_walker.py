@@ -64,7 +64,7 @@ def test_the_comparison_notices_missing_and_false_findings(tmp_path: Path, monke
 @pytest.mark.parametrize(
     "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS]
 )
-@pytest.mark.exhaustive(9)
+@pytest.mark.exhaustive(17)
 @pytest.mark.slow
 def test_the_report_agrees_with_the_walker(seed: int, tmp_path: Path) -> None:
     deployment, expected = generated(seed)

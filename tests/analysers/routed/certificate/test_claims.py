@@ -26,7 +26,7 @@ from tests.analysers.routed.certificate.models import Model, damage, decode, enc
 from tests.support.budget import ALL, examples
 
 SEEDS = st.integers(0, 2**32 - 1)
-MANY_SEEDS = 1500 if ALL else 200
+MANY_SEEDS = 1500 if ALL else 50
 
 
 def accepts(topology: Topology, data: dict[str, Any]) -> bool:

@@ -25,6 +25,7 @@ from momlint.analysers.routed.recovery.planning import plan
 from momlint.findings import Place
 from momlint.topology.resolved import Colour, RecoveryRow, Tolerate, Topology
 from tests.analysers.routed.recovery.topologies import make_topology
+from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 
 NOWHERE = Place(0, ())
@@ -67,7 +68,7 @@ def accepted(topology: Topology, data: dict[str, Any]) -> bool:
 
 
 @pytest.mark.slow
-@settings(max_examples=20, deadline=None)
+@settings(max_examples=20 if ALL else 5, deadline=None)
 @given(st.integers(0, 2**32 - 1), st.integers(4, 14))
 def test_every_altered_row_is_refused(seed: int, n: int) -> None:
     topology = planned(seed, n)

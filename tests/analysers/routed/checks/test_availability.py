@@ -28,6 +28,7 @@ def chance_of(reference: Reference, colour: int) -> Fraction:
 
 
 @pytest.mark.parametrize(("seed", "every"), [*((seed, False) for seed in range(200)), *((s, True) for s in range(25))])
+@pytest.mark.exhaustive(5)
 def test_availability_matches_enumeration(seed: int, every: bool) -> None:
     """If colours cover `every` failure, both bounds equal the exact availability."""
     context = context_of(random_text(seed, every_failure=every))

@@ -82,7 +82,7 @@ def reported(drafts: list[Draft]) -> tuple[set[tuple[str, str]], dict[str, tuple
 
 
 @pytest.mark.parametrize("seed", range(400))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_failover_findings_match_brute_force(seed: int) -> None:
     text = random_text(seed)
     assert reported(list(find(context_of(text)))) == expected(text)

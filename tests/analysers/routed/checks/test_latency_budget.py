@@ -45,7 +45,7 @@ def expected(text: str) -> list[Late]:
 
 
 @pytest.mark.parametrize("seed", range(300))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_latency_findings_match_brute_force(seed: int) -> None:
     text = random_text(seed)
     found = []

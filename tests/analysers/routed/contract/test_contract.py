@@ -19,7 +19,7 @@ CODES += ("MOM602",)
 #: The rules that report lost messages.
 LOSING = ("MOM301", "MOM302", "MOM303", "MOM304", "MOM403", "MOM404", "MOM405")
 ENDS = {"arrives", "loop", "black hole", "missing", "no neighbour", "failed"}
-BATCH_SIZE = 25
+BATCH_SIZE = 25 if ALL else 8
 #: The number of batches per engine in a full run and in a fast run.
 BLOCKS = {"graph": (200, 3), "smt": (60, 1), "nusmv": (8, 1)}
 

@@ -36,7 +36,7 @@ from tests.analysers.routed.engines.nusmv import nusmv
 from tests.support.budget import ALL
 from tests.support.timing import HANG_SECONDS
 
-BATCH_SIZE = 20
+BATCH_SIZE = 20 if ALL else 10
 
 
 def topologies(block: int) -> list[tuple[str, Topology]]:

@@ -18,7 +18,7 @@ from tests.analysers.routed.contract.generator import quoted, random_topology
 from tests.analysers.routed.contract.oracle import CALM, Topology, parse, promised
 from tests.support.budget import ALL
 
-BATCH_SIZE = 20
+BATCH_SIZE = 20 if ALL else 6
 #: The rules that report lost messages. Any of them may supersede another.
 LOSING = frozenset(f"MOM{number}" for number in (301, 302, 303, 304, 402, 403, 404, 405, 409, 502))
 

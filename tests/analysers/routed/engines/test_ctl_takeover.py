@@ -21,7 +21,7 @@ from momlint.solving.nusmv import run
 from momlint.topology.takeover import FailoverTargets
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.analysers.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, LTL_PAST, Tree, ctl, ltl, random_tree, text
-from tests.support.budget import examples
+from tests.support.budget import ALL, examples
 from tests.support.strategies import make_overlay
 
 #: (previously failed broker, currently failed broker), where 0 means none.
@@ -185,7 +185,7 @@ def test_counterexample_path_refutes_the_formula(seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100 if ALL else 25, deadline=None)
 @given(st.integers(0, 2**32))
 def test_ltl_counterexample_violates_the_formula(seed: int) -> None:
     rng = random.Random(seed)

@@ -25,7 +25,7 @@ from momlint.analysers.routed.smt import SmtEngine, expected_seconds, render, so
 from momlint.analysers.routed.smt.scripts import sections_of
 from momlint.base.errors import UsageError
 from momlint.solving import with_z3
-from tests.support.budget import examples
+from tests.support.budget import ALL, examples
 from tests.support.oracles import Oracle
 from tests.support.strategies import Case, F, L, make_overlay, overlays, question
 from tests.support.timing import HANG_SECONDS, work_seconds
@@ -210,7 +210,7 @@ def test_matches_brute_force_on_every_key(asked: tuple[Overlay, RoutingQuery]) -
 
 
 @pytest.mark.slow
-@settings(max_examples=60, deadline=None, suppress_health_check=SLOW_TO_DRAW)
+@settings(max_examples=60 if ALL else 20, deadline=None, suppress_health_check=SLOW_TO_DRAW)
 @given(questions(overlays(max_n=7, max_colours=4)))
 def test_cvc5_through_pysmt_decides_the_same(asked: tuple[Overlay, RoutingQuery]) -> None:
     overlay, about = asked

@@ -70,7 +70,7 @@ def overlay(random: Random) -> str:
 
 
 @pytest.mark.parametrize("seed", range(64))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 @pytest.mark.slow
 def test_engines_give_identical_reports(seed: int) -> None:
     """The reports are byte-identical, including traces."""

@@ -159,7 +159,7 @@ def test_engines_agree_on_random_models(seed: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(100, 200 if ALL else 140))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_engines_agree_on_more_random_models(seed: int) -> None:
     agree(seed, 1 if seed % 2 else 2)
 

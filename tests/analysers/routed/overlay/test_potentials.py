@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.columns import LinkData, blocks
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.potentials import Potentials, dead_base_entries
 from momlint.analysers.routed.overlay.ragged import Finder
-from tests.support.budget import examples
+from tests.support.budget import ALL, examples
 from tests.support.strategies import overlays, scrambles
 
 anything = st.one_of(overlays().map(lambda case: case.overlay), scrambles())
@@ -128,7 +128,7 @@ def test_finder_matches_list_index(some: list[int], wanted: list[int]) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100 if ALL else 25, deadline=None)
 @given(anything)
 def test_dead_base_entries(o: Overlay) -> None:
     everything = {(int(t), int(h)) for t, h in zip(o.arc_tail, o.arc_head, strict=True)}

@@ -22,7 +22,7 @@ from tests.analysers.routed.recovery.topologies import (
     random_topology,
     triangle,
 )
-from tests.support.budget import examples
+from tests.support.budget import ALL, examples
 
 PROMISES = [
     Tolerate(),
@@ -138,7 +138,7 @@ def test_expanded_tables_match_dijkstra_in_every_colour(seed: int, promise: Tole
     assert size.listed.sum() == len(found)
 
 
-@settings(max_examples=20, deadline=None)
+@settings(max_examples=20 if ALL else 5, deadline=None)
 @given(st.integers(0, 2**32))
 @pytest.mark.slow
 def test_larger_graphs_too(seed: int) -> None:

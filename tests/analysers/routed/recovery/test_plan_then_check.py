@@ -90,6 +90,7 @@ def judge(tmp_path: Path, graph: nx.Graph, tolerate: str, ending: str) -> None:
 @pytest.mark.parametrize("path", FEW, ids=lambda path: path.stem)
 @pytest.mark.parametrize(("tolerate", "ending"), [("single-link", "yaml"), ("single-broker", "parquet")])
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 def test_a_few_networks(tmp_path: Path, path: Path, tolerate: str, ending: str) -> None:
     judge(tmp_path, load(path), tolerate, ending)
 
@@ -116,6 +117,7 @@ def documents(name: str) -> nx.Graph:
 @pytest.mark.parametrize("tolerate", ["single-link", "single-broker"])
 @pytest.mark.parametrize("ending", ["yaml", "csv", "parquet"])
 @pytest.mark.slow
+@pytest.mark.exhaustive(5)
 def test_the_published_example_networks(tmp_path: Path, name: str, tolerate: str, ending: str) -> None:
     judge(tmp_path, documents(name), tolerate, ending)
 
