@@ -25,6 +25,7 @@ from momlint.source.files import File
 from momlint.source.origin import Sourced
 
 MOUNT_CONFIG: Final = "copy the finished configuration from a running container, and check the copy"
+_ADD_FILE: Final = f"if a mounted file is missing, add it or correct its path; otherwise {MOUNT_CONFIG}"
 
 #: Images that are known to run something else, whatever files they mount.
 _OTHER_IMAGE: Final = re.compile(
@@ -140,7 +141,7 @@ class ScriptLaunch:
             return self._files.read("", path.value)
         except (OSError, ValueError) as error:
             reason = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
-            self.gap(path, phrase("config-not-read", path=path.value, why=reason))
+            self.gap(path, phrase("config-not-read", path=path.value, why=reason), _ADD_FILE)
             return None
 
     def config(self, named: Sourced | None, standard: Iterable[str] = ()) -> File | None:
@@ -195,7 +196,7 @@ class ScriptLaunch:
                 continue
             is_file = re.fullmatch(self.signature.config, posixpath.basename(mount.value))
             if is_file or (not has_config and re.fullmatch(self.signature.folder, mount.value.rstrip("/"))):
-                self.gap(mount, phrase("mount-unknown", mount=mount.value))
+                self.gap(mount, phrase("mount-unknown", mount=mount.value), _ADD_FILE)
         # A custom image may hold a configuration. Report that only if none was found and no other gap is reported.
         if not (has_config or has_gap or self._gaps or self._has_published_image()):
             help_ = images_advice(self.container, self.product.kind, "mount a copy of its configuration")
