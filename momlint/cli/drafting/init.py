@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 from collections.abc import Sequence
 from contextlib import chdir
 from dataclasses import replace
@@ -15,6 +16,7 @@ from momlint.base.writing import write_file
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.information.schema import schema_of
+from momlint.inputs.kinds import has_topology_name
 from momlint.inputs.opened import Opened
 from momlint.run.reading import ReadingOptions
 
@@ -33,6 +35,9 @@ def init(
 
     Raise `UsageError` if the topology exists and `force` is not set. An existing schema is always overwritten.
     """
+    if os.path.isdir(path):
+        example = shlex.quote(os.path.join(path, "topology.yaml"))
+        raise UsageError(f"{path} is a folder; name the file to write, as in `momlint init {example}`")
     text, folder = None, os.path.dirname(path) or os.curdir
     # Do not read the brokers if the write below will fail because the folder is missing or the file exists.
     if reading is not None and os.path.isdir(folder) and (force or not os.path.lexists(path)):
@@ -54,7 +59,13 @@ def init(
             with open(path, "xb") as stream:
                 stream.write(data)
     except FileExistsError as error:
-        raise UsageError(f"{path} already exists; --force overwrites it") from error
+        if has_topology_name(path):
+            raise UsageError(f"{path} already exists; --force overwrites it") from error
+        # Other commands take their input here, so this may be a Compose file or a broker's configuration.
+        raise UsageError(
+            f"{path} already exists, and `init` takes the file to write; "
+            "omit it to draft topology.yaml from the current folder"
+        ) from error
     except OSError as error:
         raise UsageError(f"{path} cannot be written: {error.strerror or error}") from error
     written = f"{path} from the brokers in its folder" if text else path

@@ -53,3 +53,13 @@ def test_an_unread_broker_is_named_instead_of_the_starter(run):
     assert "the Kafka broker `bus`" in run("init").err
     assert "the Kafka broker `bus`" in Path("topology.yaml").read_text()
     assert check().verdict.status == "incomplete"
+
+
+@pytest.mark.parametrize(("path", "advice"), [("compose.yaml", "omit it"), (".", "`momlint init ./topology.yaml`")])
+def test_an_input_in_place_of_the_file_to_write_gets_safe_advice(run, path, advice):
+    write({"compose.yaml": COMPOSE})
+    result = run("init", path)
+    assert result.code == 2
+    assert advice in result.err
+    assert "--force" not in result.err
+    assert Path("compose.yaml").read_text() == COMPOSE
