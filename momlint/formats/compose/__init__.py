@@ -17,7 +17,7 @@ _NAME = r"(?:^|[._-])compose(?:[._-].*)?\.ya?ml$"
 _FIG = r"fig(?:[._-].*)?\.ya?ml"
 _SECTIONS = frozenset(b"version name include services networks volumes configs secrets models".split())
 #: Top-level keys of topologies, CI workflows and Kubernetes objects, which may also have "compose" in their names.
-_FOREIGN = frozenset((b"momlint", b"jobs", b"steps", b"apiVersion"))
+_FOREIGN = frozenset(b"momlint jobs steps stages blocks pipelines apiVersion".split())
 _SERVICE_KEY = rb"""[ {,]["']?(?:image|build|extends|volumes|environment|env_file|command|configs|ports)["']? *:"""
 
 
