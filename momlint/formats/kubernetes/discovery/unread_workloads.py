@@ -51,7 +51,7 @@ class Cause(NamedTuple):
 
 CHANGED: Final = Cause(
     "it depends on a patch, a command or a GitOps setting that momlint cannot apply",
-    "pass `--render`, or check the manifests as they are deployed",
+    "pass `--render`, with `--values FILE` for a chart, or check the manifests as they are deployed",
 )
 
 
