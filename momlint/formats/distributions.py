@@ -59,6 +59,8 @@ class Distribution(NamedTuple):
     #: Parts of the paths, and prefixes of the variables, that its reader recognises in an image of any name.
     paths: tuple[str, ...] = ()
     variables: tuple[str, ...] = ()
+    #: The folder, with a final slash, whose mount shows that an image of any name on one of its `ports` runs it.
+    data_folder: str = ""
 
     @property
     def protocols(self) -> frozenset[str]:
@@ -70,6 +72,17 @@ class Distribution(NamedTuple):
         """Return the words of which each of its images, names, programs and charts contains one."""
         programs = (program.partition(" ")[0] for program in self.programs)
         return fewest_keywords((*self.words, *self.images, *self.names, *self.charts, *programs))
+
+    def images_advice(self, image: str, otherwise: str) -> str:
+        """Return the advice to state that a private image works like this distribution, and then `otherwise`."""
+        pattern = f"*{repository_of(image)}" if image.startswith("$") else repository_of(image)
+        entry = f'images."{pattern}" = "{self.images[0]}"'
+        return f"if it works like the stock image, add `{entry}` to momlint.toml; or {otherwise}"
+
+    def is_shown_by(self, ports: Iterable[str], mounts: Iterable[str]) -> bool:
+        """Return whether a container has one of its ports, and a mount at or below its `data_folder`."""
+        has_data = bool(self.data_folder) and any(f"{path}/".startswith(self.data_folder) for path in mounts)
+        return has_data and not set(ports).isdisjoint(map(str, self.ports))
 
     def is_started_by(self, command: Sequence[str]) -> bool:
         """Return whether its image starts a server with this entrypoint and command, as opposed to a tool."""

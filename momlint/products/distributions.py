@@ -66,6 +66,7 @@ _WITH_READERS: Final = (
         ports=_AMQP,
         words=("rabbit",),
         paths=("/rabbitmq/",),
+        data_folder="/var/lib/rabbitmq/",
     ),
     Distribution(
         "NATS",
@@ -82,6 +83,7 @@ _WITH_READERS: Final = (
     Distribution(
         "Mosquitto",
         reader="mosquitto",
+        data_folder="/mosquitto/data/",
         images=("eclipse-mosquitto",),
         names=("eclipse-mosquitto", "mosquitto", "mosquitto-go-auth"),
         programs=("mosquitto",),

@@ -109,8 +109,7 @@ def _dialled_hosts(container: Container) -> Iterator[str]:
 
 def images_advice(container: Container, kind: str, otherwise: str) -> str:
     """Return the step out of a custom image's gap. `otherwise` applies if the image has its own configuration."""
-    stock = next((entry.images[0] for entry in DISTRIBUTIONS if entry.reader == kind and entry.images), None)
+    stock = next((entry for entry in DISTRIBUTIONS if entry.reader == kind and entry.images), None)
     if stock is None or container.is_image_stated or not container.image_name:
         return otherwise
-    pattern = f"*{container.repository}" if container.image.startswith("$") else container.repository
-    return f'if it works like the stock image, add `images."{pattern}" = "{stock}"` to momlint.toml; or {otherwise}'
+    return stock.images_advice(container.image, otherwise)

@@ -82,13 +82,21 @@ def unrendered_workloads(chart: Chart, release: HelmChartRelease, cause: Cause) 
 
 
 def _configured(chart: Chart, documents: Sequence[UnparsedDocument]) -> Distribution | None:
-    """Return the broker whose configuration file or variables the documents have, whatever its image is."""
+    """Return the broker whose configuration file, variables or data the documents have, whatever its image is."""
     text = "\n".join(document.text for document in documents)
     for distribution in chart.products.distributions:
         signs = (f" {distribution.reader}.conf: ", *distribution.variables)
         if distribution.ports and any(sign in text for sign in signs):
             return distribution
+        if distribution.data_folder and any(_keeps_data(distribution, document.text) for document in documents):
+            return distribution
     return None
+
+
+def _keeps_data(distribution: Distribution, text: str) -> bool:
+    """Return whether a workload has a port of a broker, and mounts its data folder."""
+    ports = re.findall(r"""containerPort["']?: *(\d+)""", text)
+    return distribution.is_shown_by(ports, re.findall(r"""mountPath["']?: *["']?([\w./-]+)""", text))
 
 
 def _dependencies(chart: Chart, values: Table) -> Iterator[tuple[Dependency, Distribution]]:

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
+from momlint.formats.distributions import APPLICATION
 from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import CONFIG_KINDS, EXTERNAL_SECRET, WORKLOADS
 from momlint.formats.kubernetes.model.cluster import KubernetesCluster, Pod
@@ -69,10 +70,9 @@ class ManifestCoverage:
         if is_broker:
             self.brokers.append(pod)
             self._claimed.update(started.files.values())
-        elif image := _unrecognised_broker(pod, started, self._products):
-            message = phrase("unrecognised-image")
-            problem = image.problem(message, "mount the broker's configuration file from the repository")
-            if problem not in self._cluster.project.problems:
+        else:
+            problem = _unrecognised_broker(pod, started, self._products)
+            if problem and problem not in self._cluster.project.problems:
                 self._cluster.project.problems.append(problem)
         if is_broker or script:
             if pod.owner.kind not in CONFIG_KINDS:
@@ -158,15 +158,22 @@ class ManifestCoverage:
         return resource.key in self._objects or (resource.operator is not None and resource.kind not in RELEASES)
 
 
-def _unrecognised_broker(pod: Pod, started: Started, products: Products) -> Scalar | None:
-    """Return the image if its tag names a product, and the container has a broker's port but no config."""
+def _unrecognised_broker(pod: Pod, started: Started, products: Products) -> Problem | None:
+    """Report a container with a broker's port but no config, if its tag or a mounted folder names a product."""
+    image = pod.container.scalar("image")
     ports = {scalar.value for path, scalar in walk(pod.container) if path == ("ports", "containerPort")}
     configs = (product_of(name, content.value, products) for name, content in started.files.items())
     linking = (entry for entry in products.distributions if entry.reader in products.kinds)
-    if ports.isdisjoint(str(port) for entry in linking for port in entry.ports) or any(configs):
+    serving = [entry for entry in linking if not ports.isdisjoint(map(str, entry.ports))]
+    if image is None or not serving or any(configs) or products.distributions.stated_as(pod.image) == APPLICATION:
         return None
+    message, advice = phrase("unrecognised-image"), "mount the broker's configuration file from the repository"
+    mounts = [scalar.value for path, scalar in walk(pod.container) if path == ("volumeMounts", "mountPath")]
+    for entry in serving:
+        if entry.is_shown_by(ports, mounts):
+            return image.problem(message, entry.images_advice(pod.image, advice))
     tag = pod.image.rpartition("/")[2].partition(":")[2]
-    return pod.container.scalar("image") if mentions_broker(f"image: {tag}", products) else None
+    return image.problem(message, advice) if mentions_broker(f"image: {tag}", products) else None
 
 
 def _stores(workloads: Iterable[KubernetesObject]) -> set[tuple[str, str, str]]:

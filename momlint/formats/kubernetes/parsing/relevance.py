@@ -49,13 +49,15 @@ def distribution_of(image: str, products: Products) -> Distribution | None:
 
 @cache
 def _broker_pattern(products: Products) -> str:
-    """Return a pattern for a broker's image or chart, such as ``image: rabbitmq:4``, its settings or its API paths."""
+    """Return a pattern for a broker's image or chart, such as ``image: rabbitmq:4``, its settings or its paths."""
     declared = products.kubernetes
+    folders = (re.escape(entry.data_folder.rstrip("/")) for entry in products.distributions if entry.data_folder)
+    mounts = "".join(rf"""|mountpath["']? *: *["']?{folder}(?![\w.-])""" for folder in folders)
     return (
         rf"""(?:image|repository|chart)["']? *:.{{0,200}}?(?:{products.name_pattern}|{declared.other_images})"""
         # Exclude a registry path and a companion image, such as `nats-box` or `rabbitmq-exporter`.
         r"(?![\w-]{0,50}(?:/|operator|exporter|reloader|surveyor|-box|-account|-kafka|-client))"
-        f"|{declared.settings}|{declared.api_paths}"
+        f"|{declared.settings}|{declared.api_paths}{mounts}"
     )
 
 
