@@ -25,10 +25,13 @@ def find(network: Network) -> Iterator[Problem]:
     """Yield a problem for each impossible setting, and a note for each cluster."""
     remotes = Remotes(network.peers)
     for cluster in network.clusters:
-        needs = (need for node in cluster.nodes for broker in remotes.running(node) for need in broker.prerequisites)
+        brokers = [broker for node in cluster.nodes for broker in remotes.running(node)]
+        needs = (need for broker in brokers for need in broker.prerequisites)
         if any(need.is_met is False and not need.links and not need.doubt for need in needs):
             continue  # The setting that stops a member may also make the cluster seem smaller.
         yield from _impossible(cluster, remotes, _needed_by_clients(cluster, network))
+        if any(broker.separate_replicas for broker in brokers):
+            continue  # Each replica has stores of its own.
         if sum(not member.holds_nothing for member in cluster.members) > 1:
             yield from _single_points(cluster)
 

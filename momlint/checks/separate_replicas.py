@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from momlint.base.hosts import is_loopback
@@ -35,7 +36,7 @@ def replica_problems(network: Network) -> Iterator[Problem]:
 
 
 def _problem(replicas: SeparateReplicas, brokers: Sequence[Broker], network: Network) -> Problem | None:
-    address, isolation = replicas
+    address, isolation, fault = replicas
     ids = {broker.id for broker in brokers}
     sessions = [*_sessions_at(ids, network)]
     spread = [(client, session, doubt) for client, session, doubt in sessions if _is_spread(session, address)]
@@ -58,6 +59,11 @@ def _problem(replicas: SeparateReplicas, brokers: Sequence[Broker], network: Net
         label=f"{'up to ' if address.is_autoscaled else ''}{address.replicas} separate brokers",
         data={"broker": address.workload},
     )
+    if fault:
+        # Baselines and comments of 0.3 know this finding by the faulty setting.
+        (file, span), why = fault
+        message = phrase("replicas-with-cluster-fault", broker=address.workload, why=why)
+        problem = replace(problem, file=file, span=span, message=message, data={}, blame=address.location)
     return graded(
         problem,
         doubt_about(brokers),

@@ -17,10 +17,17 @@ from functools import cache, lru_cache
 from string import Formatter
 from typing import Any, NamedTuple
 
-from momlint.base.phrasing import Phrase
+from momlint.base.phrasing import Phrase, reason_of
 
 #: Maps a rule to the rule under which 0.1.0 reported its findings.
 _FORMER_CODES = {"MOM816": "MOM814"}
+#: The templates that give the identity in 0.3.0 of the reasons that have replaced another since.
+_REPLACED_REASONS = {
+    "chart-values-invalid": "chart-release-changed()",
+    "replicas-with-cluster-fault": "cluster-does-not-form(why: `{why}`)",
+}
+#: Maps a reason to the rule under which 0.3.0 reported its fault.
+_REPLACED_CODES = {"replicas-with-cluster-fault": "MOM835"}
 #: A finding in an imported topology starts with its location in the original config file.
 _LOCATION = re.compile(r"[^`\n]{1,1000}?:[0-9]{1,9}:[0-9]{1,9}: ")
 #: The deepest nesting of phrases in a recorded text.
@@ -41,6 +48,19 @@ def released(code: str, message: str) -> ReleasedWording:
 
 def wordings(code: str, message: str) -> list[ReleasedWording]:
     """Return each form of a finding that a release may have stored, starting with the one that identifies it."""
+    forms = _early_wordings(code, message)
+    if isinstance(message, Phrase) and any(part.reason in _REPLACED_REASONS for part in _phrases(message)):
+        forms.append(ReleasedWording(replaced_code(message) or code, _render(message, _REPLACED_REASONS)))
+    return forms
+
+
+def replaced_code(message: str) -> str | None:
+    """Return the rule under which 0.3.0 reported the same fault, if that was another one."""
+    return _REPLACED_CODES.get(reason_of(message))
+
+
+def _early_wordings(code: str, message: str) -> list[ReleasedWording]:
+    """Return the forms of a finding by the tables of 0.1.0 and 0.2.0."""
     latest = ReleasedWording(code, _render(message, {}))
     rule_templates, nested = _first_templates(code)
     location = ""

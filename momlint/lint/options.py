@@ -164,9 +164,11 @@ class Options:
         """Return whether a rule or kind is enabled for a file."""
         if selector == OWN_FAULT:
             return True
-        if not self.selects(selector):
-            return False
-        return not any(
+        return self.selects(selector) and not self.ignores_in(file, selector)
+
+    def ignores_in(self, file: str, selector: str) -> bool:
+        """Return whether ``per-file-ignores`` disables a rule or kind for a file."""
+        return any(
             any(covers(prefix, selector) for prefix in codes) and matches(pattern, file, self.base)
             for pattern, codes in self.per_file_ignores.items()
         )

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import built_in_names, selector_named, selector_of
 from momlint.base.phrasing import phrase
-from momlint.compat.wording import wordings
+from momlint.compat.wording import replaced_code, wordings
 from momlint.findings import (
     OWN_FAULT,
     Draft,
@@ -86,11 +86,14 @@ def apply_suppressions(findings: set[Finding], selection: FindingFilter) -> list
     used: set[tuple[str, Span, str]] = set()
     kept: list[Finding] = []
     for finding in findings:
-        comments = selection.silenced_by(finding.file, finding.span, selector_of(finding))
-        if finding.anchor is not None:
-            comments += selection.silenced_by(*finding.anchor, selector_of(finding))
+        comments = [
+            comment
+            for location in ((finding.file, finding.span), finding.stable_location)
+            for selector in _selectors(finding)
+            for comment in selection.silenced_by(*location, selector)
+        ]
         used.update(comments)
-        if not comments:
+        if not comments and not _is_ignored_by_settings(finding, options):
             kept.append(finding)
     for file, file_comments in selection.suppressions.items():
         for codes, span in dict.fromkeys(entry[1:] for entry in file_comments):
@@ -99,6 +102,24 @@ def apply_suppressions(findings: set[Finding], selection: FindingFilter) -> list
                 unused = _unused_comment(unused_codes, span, options)
                 kept.append(make_finding("MOM109", file, span, unused.message, unused.help, about=unused))
     return kept
+
+
+def _selectors(finding: Finding) -> list[str]:
+    """Return the selector of a finding, and then the code that it had in an earlier release, if that differs."""
+    former = replaced_code(finding.phrase)
+    return [selector_of(finding), former] if former else [selector_of(finding)]
+
+
+def _is_ignored_by_settings(finding: Finding, options: Options) -> bool:
+    """Return whether the settings ignore a finding under its former code, or in the file that embeds its text.
+
+    The checks apply the settings too, but they know only the present code and the name of the embedded text.
+    """
+    if finding.code in NEVER:
+        return False
+    if replaced_code(finding.phrase) in options.ignore and finding.code not in options.select:
+        return True
+    return any(options.ignores_in(finding.stable_location[0], selector) for selector in _selectors(finding))
 
 
 def without_hidden_causes(findings: Sequence[Finding], select: Sequence[str]) -> list[Finding]:
@@ -160,7 +181,7 @@ def apply_ignores(result: FileResult, loaded: LoadedTopology, skipped: Sequence[
         lines = result.sources.get(path, ())[span.start.line - 1 : span.end.line]
         text = "\n".join([finding.message, *(form for _, form in wordings(finding.code, finding.phrase)), *lines])
         return any(
-            covers(code, selector_of(finding))
+            any(covers(code, selector) for selector in _selectors(finding))
             and (file is None or os.path.normpath(path) == file)
             and (about in text if about is not None else not is_own)
             for code, file, about in entries
@@ -209,10 +230,11 @@ def _could_match(code: str, options: Options) -> bool:
     return not names or any(options.selects(name) and name not in CHANGE_RULES for name in names)
 
 
-def with_severity(finding: Finding, severities: Iterable[tuple[str, str]]) -> Finding:
+def with_severity(finding: Finding, severities: Sequence[tuple[str, str]]) -> Finding:
     """Apply the configured severity to a finding. MOM901 and MOM902 keep theirs."""
-    selector = selector_of(finding)
-    fitting = [(len(prefix), severity) for prefix, severity in severities if selector.startswith(prefix)]
-    if not fitting or finding.code in NEVER:
+    if finding.code in NEVER:
         return finding
-    return replace(finding, severity=Severity(max(fitting)[1]))
+    for selector in _selectors(finding):
+        if fitting := [(len(prefix), severity) for prefix, severity in severities if selector.startswith(prefix)]:
+            return replace(finding, severity=Severity(max(fitting)[1]))
+    return finding

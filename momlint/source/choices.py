@@ -80,3 +80,5 @@ class SeparateReplicas(NamedTuple):
 
     address: SharedAddress
     isolation: Isolation
+    #: A setting that would also keep them from forming a cluster: its location, and a clause that says why.
+    fault: tuple[tuple[str, Span], str] | None = None

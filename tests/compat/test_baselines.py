@@ -87,3 +87,24 @@ def test_a_new_baseline_of_a_large_topology_compares_the_examples(case: None, ru
 def test_a_small_topology_compares_the_examples(case: None) -> None:
     edit("491d104.json", '"topic": "d"', '"topic": "e"')
     assert new_codes("491d104.json") == ["MOM804"] * 3
+
+
+@pytest.mark.parametrize("case", ["loopback-voters"], indirect=True)
+@pytest.mark.parametrize(
+    ("settings", "comment", "severities"),
+    [
+        ("", "", ["error"]),
+        ("", "  # momlint: ignore[MOM835]", []),
+        ('ignore = ["MOM835"]', "", []),
+        ('per-file-ignores = {"compose.yaml" = ["unmet-prerequisite"]}', "", []),
+        ('severity = {MOM835 = "warning"}', "", ["warning"]),
+        ('severity = {MOM835 = "warning", MOM849 = "error"}', "", ["error"]),
+    ],
+)
+def test_a_finding_keeps_its_former_code_and_line(
+    case: None, settings: str, comment: str, severities: list[str]
+) -> None:
+    edit("compose.yaml", "KAFKA_NODE_ID: 1", f"KAFKA_NODE_ID: 1{comment}")
+    Path("momlint.toml").write_text(settings, "utf-8")
+    found = [(finding.code, finding.severity) for finding in momlint.check(".").findings if finding.severity != "note"]
+    assert found == [("MOM849", severity) for severity in severities]

@@ -15,7 +15,8 @@ import pytest
 import momlint
 from momlint.findings import Report
 from tests.support.commands import Run
-from tests.support.first_use import EDITS, JOURNEYS
+from tests.support.first_use import EDITS, JOURNEYS, Edit
+from tests.support.paths import CHECKOUT
 
 RECORDED = Path(__file__).parent / "releases/journeys"
 pytestmark = pytest.mark.slow
@@ -83,3 +84,32 @@ def test_comments_at_the_released_lines_hide_every_finding(name: str) -> None:
         lines.insert(line - 1, f"# momlint: ignore[{','.join(codes)}]\n")
         Path(file).write_text("".join(lines), "utf-8")
     assert check().findings == []
+
+
+def test_the_certificate_and_the_draft_of_bikes_still_hold(run: Run) -> None:
+    # The draft names its Compose project after this folder.
+    shutil.copytree(JOURNEYS / "bikes", "repo")
+    result = run("verify", shutil.copy(RECORDED / "01a6c45d/bikes.cert", "repo"))
+    assert result.code == 0, result.out
+    shutil.copy(RECORDED / "01a6c45d/draft.yaml", "repo/topology.yaml")
+    report = momlint.check("repo", engine="graph", jobs=1)
+    assert (report.findings, report.verdict.status) == ([], "proved")
+    assert len(report.verdict.requirements) == 6
+
+
+def test_a_finding_that_moved_from_the_host_to_the_port_stays_accepted() -> None:
+    edit = Edit("bikes/deploy/k8s/mailer.yaml", '"5672"', '"5673"')
+    edit.write(Path())
+    shutil.copy(RECORDED / "01a6c45d/wrong-port.json", "known.json")
+    report = check('baseline = "known.json"')
+    assert (report.findings, report.outdated) == ([], 0)
+    manifest, host = Path(edit.file), "value: rabbitmq"
+    manifest.write_text(manifest.read_text("utf-8").replace(host, f"{host}  # momlint: ignore[MOM803,MOM808]"), "utf-8")
+    assert check().findings == []
+
+
+def test_per_file_ignores_apply_to_an_embedded_configuration() -> None:
+    shutil.copytree(CHECKOUT / "examples/kubernetes", ".", dirs_exist_ok=True)
+    assert [finding.code for finding in check('per-file-ignores = {"other.yaml" = ["MOM801"]}').findings] == ["MOM801"]
+    report = check('per-file-ignores = {"edge.yaml" = ["MOM801"]}')
+    assert (report.findings, report.verdict.status) == ([], "not-proved")

@@ -73,10 +73,12 @@ def check_cluster(servers: Sequence[Broker], builders: Mapping[str, BrokerBuilde
         is_refused = any(need.is_met is False and not need.doubt for need in broker.prerequisites)
         if server.is_declared or not (server.is_validated and server.processes and broker.is_fully_read) or is_refused:
             return
-        if broker.separate_replicas:
-            return
     cluster = _Cluster(servers, peers)
     faults = cluster.first_faults()
+    if any(broker.separate_replicas for broker in servers):
+        if faults:
+            _add_to_separate_replicas(*faults[0], [builders[broker.id] for broker in servers])
+        return
     # All servers that share a wrong line get the same finding.
     first_at: dict[object, StartFault] = {}
     for broker, fault in faults:
@@ -99,6 +101,14 @@ def check_cluster(servers: Sequence[Broker], builders: Mapping[str, BrokerBuilde
             builders[broker.id].prerequisites.append(
                 Prerequisite(broker.nodes[0].at, "the servers form a cluster", None)
             )
+
+
+def _add_to_separate_replicas(broker: Broker, fault: StartFault, builders: Sequence[BrokerBuilder]) -> None:
+    """Leave a fault to the finding about the replicas of `broker`. It stops none of them, because each runs alone."""
+    if replicas := broker.separate_replicas:
+        for builder in builders:
+            if builder.separate_replicas == replicas:
+                builder.separate_replicas = replicas._replace(fault=(fault.setting.location, fault.why))
 
 
 class _Cluster:
