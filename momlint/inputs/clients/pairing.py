@@ -14,6 +14,9 @@ def pairing_doubt(client: ClientEnd, broker: NetworkEnd, workspace: Workspace) -
     if broker.home is None or {client.home.package.format, broker.home.package.format} != {"compose"}:
         return ""
     own, other = client.home.project, broker.home.project
+    # An alternative to the default file belongs to that file's project, but does not load it.
+    if own.compose_files == other.compose_files:
+        return ""
     if own.file in other.compose_files or other.file in own.compose_files or client.folders != broker.folders:
         return ""
     # A network with a name of its own, or an external one, is shared on purpose.
