@@ -131,6 +131,7 @@ class _Judge:
             hop = hop._replace(client_id=session.client_id, client_id_at=location_of(owner, session.client_id_at))
         accounts = {broker: self._account(broker, session._replace(port=port)) for broker, port in ports.items()}
         account, *others = accounts.values() or [Account("")]
+        hop = hop._replace(has_broker=bool(accounts))
         self.declared.update(((account.node, kind), names) for kind, names in account.declared.items())
         if account.refusal is not None:
             doubt = session.virtual_host_doubt or session.login_doubt or account.refusal.doubt

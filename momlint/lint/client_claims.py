@@ -35,7 +35,7 @@ def proof_of_clients(hops: Sequence[ClientHop]) -> Proof:
     return Proof(
         clients=len(permitted),
         client_names=permitted.total(),
-        services=len({hop.client for hop in hops if hop.node}),
+        services=len({hop.client for hop in hops if hop.has_broker}),
         reaching=tuple(ReachingClient(name, tuple(sorted(conditions))) for name, conditions in assumed.items()),
         assumed={"brokers-start": 0} if assumed and is_start_assumed else {},
         checked=frozenset([Property.CLIENT_ACCESS] if permitted or assumed or is_faulty else []),

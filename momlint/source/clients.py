@@ -154,6 +154,8 @@ class ClientHop(NamedTuple):
     #: The keys with which it may publish to its only exchange, if that routes by key. An unbound key `is_missing`.
     routing_keys: tuple[ClientName, ...] = ()
     transactional_id: ClientName | None = None
+    #: Whether its address leads to a broker that was read. `node` is still empty if its virtual host is unknown.
+    has_broker: bool = False
 
     @property
     def is_reached(self) -> bool:

@@ -5,18 +5,26 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Iterator
+from typing import Final
 
+from momlint.base.loading import lazy_pattern
 from momlint.formats.commands import commands_of
 from momlint.formats.filesystem import ContainerFiles, Mount, below
 from momlint.formats.model import Project, Service
 from momlint.network.broker import Broker
 from momlint.products.distributions import DISTRIBUTIONS
 
+#: ``$NAME``, ``${NAME}`` or ``$(NAME)``.
+_VARIABLE: Final = lazy_pattern(r"\$[{(]?(\w+)")
+#: A start script may pass a variable with one of these words to a broker.
+_SERVER_SETTING: Final = lazy_pattern(r"(?i)advertise|bridge|cluster|leaf|listen|routes|seed|upstream")
+
 
 def is_bystander(service: Service, broker: Broker, project: Project) -> bool:
     """Return whether a service, whose image and commands name no product, mounts a file for another purpose.
 
     That is so if the service mounts the whole project, or if a real broker mounts the same file at another path.
+    It is also so if the service shares the folder of a real broker, often for its certificates, and is a client.
     """
     container = service.container
     words = (*container.environment.values(), *(word for command in commands_of(container) for word in command))
@@ -25,11 +33,29 @@ def is_bystander(service: Service, broker: Broker, project: Project) -> bool:
         return False
     if all(_is_in_whole_project(path, mount, project) for path, mount in places.items()):
         return True
-    if any(map(_is_in_product_folder, places)):
-        return False
     brokers = (other for other in project.services if DISTRIBUTIONS.of_image(other.container.image))
     loaded = {path for other in brokers for path, _ in _places(other, broker.file)}
-    return bool(loaded) and loaded.isdisjoint(places)
+    if not loaded:
+        return False
+    mounts_only_folders = all(path != mount.target for path, mount in places.items())
+    if mounts_only_folders and _has_client_address(service, broker):
+        return True
+    return loaded.isdisjoint(places) and not any(map(_is_in_product_folder, places))
+
+
+def _has_client_address(service: Service, broker: Broker) -> bool:
+    """Return whether a variable of a service holds the URL of a broker.
+
+    A URL that the mounted configuration uses may join two brokers, so it shows no client.
+    """
+    variables = [
+        name
+        for name, value in service.container.environment.items()
+        if "://" in value.value and DISTRIBUTIONS.address.search(value.value)
+    ]
+    lines = (line for file, text in broker.texts if any(_places(service, file)) for line in text.lines)
+    used = {name for line in lines for name in _VARIABLE.findall(line)}
+    return bool(variables) and not any(name in used or _SERVER_SETTING.search(name) for name in variables)
 
 
 def _places(service: Service, file: str) -> Iterator[tuple[str, Mount]]:

@@ -154,7 +154,8 @@ class _Cluster:
         """Return the refusal of an undeclared virtual host, unless the node or an application may create it."""
         node = self.server.node
         # Unread input may declare the virtual host, and a new node usually creates the default one itself.
-        if not self.is_read or (name == self.default_vhost and not (node and node.skips_defaults)):
+        may_be_default = name == self.default_vhost or bool(unknown_names(self.default_vhost))
+        if not self.is_read or (may_be_default and not (node and node.skips_defaults)):
             return None
         is_listed = node is not None and bool(node.files) and not self.server.definitions.open
         is_certain = is_listed or (len(self._hosts) <= _MAX_COMPARED and similar_name(name, self._hosts))
