@@ -137,7 +137,8 @@ def _read(
         return _Read(brokers, names, projects, idle_gaps)
     from momlint.inputs.clients.opening import read_clients
 
-    return _Read(brokers, names, projects, idle_gaps, *read_clients(deployment.clients, workspace))
+    clients = read_clients(deployment.clients, workspace, dict(zip(deployment.packages, projects, strict=True)))
+    return _Read(brokers, names, projects, idle_gaps, *clients)
 
 
 def _open(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Collection, Hashable, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -30,10 +30,10 @@ class _Found(NamedTuple):
 
 
 def read_clients(
-    clients: Sequence[tuple[Package, Sequence[DeployedClient]]], workspace: Workspace
+    clients: Sequence[tuple[Package, Sequence[DeployedClient]]], workspace: Workspace, read: Mapping[Package, Project]
 ) -> DeploymentClients:
-    """Read the applications that grouping has attached. May raise `OSError`."""
-    projects = projects_again([package for package, _ in clients], workspace)
+    """Read the applications that grouping has attached. `read` has the brokers' projects. May raise `OSError`."""
+    projects = projects_again([package for package, _ in clients], workspace, read)
     unique: dict[Hashable, _Found] = {}
     for package, package_clients in clients:
         # A trial edit may have removed a project or an application.

@@ -40,12 +40,19 @@ def client_projects(projects: Mapping[Package, Project]) -> dict[Package, Projec
     return {package: project for package, project in projects.items() if package.format in kinds}
 
 
-def projects_again(packages: Sequence[Package], workspace: Workspace) -> dict[Package, Project]:
-    """Return the projects that grouping has read, as far as they still exist. May raise `OSError`."""
+def projects_again(
+    packages: Sequence[Package], workspace: Workspace, read: Mapping[Package, Project] = {}
+) -> dict[Package, Project]:
+    """Return the projects that grouping has read, as far as they still exist. May raise `OSError`.
+
+    After a trial edit they must be read again, except for those that the caller has just `read`.
+    """
+    known = {package._replace(services=()): project for package, project in read.items() if not package.setups}
     projects: dict[Package, Project] = {}
     batches: dict[tuple[str, object], list[Package]] = defaultdict(list)
     for package in packages:
-        if project := PROJECTS.get(package._replace(services=(), surroundings=None), workspace):
+        plain = package._replace(services=(), surroundings=None)
+        if project := PROJECTS.get(plain, workspace) or known.get(plain):
             projects[package] = project
         else:
             # A format that renders searches the whole repository for releases, so it reads all packages at once.
