@@ -19,7 +19,7 @@ why: >-
   cannot reach their controllers or each other. Compose starts nothing if a service depends on an undefined one.
 remedy: >-
   Mount the file where the image loads it, or name it in the command or the configuration. Mount each file that a setting
-  names, and enable each plugin. momlint reports nothing for a custom image, because it may contain them.
+  names, and enable each plugin. A custom image gets at most a warning, because it may contain them.
 mend: >-
   Corrects the port or a misspelt host that a Kafka broker advertises, if exactly one value fits. For a missing file or
   plugin, only you know whether the mount or the setting is wrong.
