@@ -265,6 +265,20 @@ def test_random_patches_give_the_objects_of_kustomize(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("field", ["patches", "patchesJson6902"])
+@pytest.mark.parametrize("fields", [{}, {"namespace": "prod"}, {"namePrefix": "a-"}])
+def test_a_first_annotation_is_added_only_if_kustomize_adds_it(field, fields, repository):
+    require_renderers()
+    patch = dump([{"op": "add", "path": "/metadata/annotations/team", "value": "a"}])
+    entry = {"target": {"kind": "Service", "name": "o1"}, "patch": patch}
+    write({"all.yaml": dump({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "o1"}})})
+    write({"kustomization.yaml": dump({"resources": ["all.yaml"], field: [entry], **fields})})
+    built = KustomizeBuild(KustomizationTree("kustomization.yaml", Access("."), known_products()), {}, Table())
+    process = subprocess.run(["kustomize", "build", "."], capture_output=True, text=True, check=False)
+    assert bool(built.unapplied) == bool(process.returncode), process.stderr
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("base_fields", ["", "namePrefix: a-\n", "nameSuffix: -b\nnamespace: mq\n"])
 def test_affixes_give_the_names_and_references_of_kustomize(base_fields, repository):
     require_renderers()

@@ -13,6 +13,7 @@ from momlint.formats.known_products import Products
 from momlint.formats.kubernetes import WORKLOADS, known_kind
 from momlint.formats.kubernetes.charts.sources import may_be_derived
 from momlint.formats.kubernetes.kustomize.json_patch import operated
+from momlint.formats.kubernetes.kustomize.renaming import AFFIXES
 from momlint.formats.kubernetes.kustomize.strategic_merge import Inexact, merged_object
 from momlint.formats.kubernetes.kustomize.targets import is_named_by, is_selected
 from momlint.formats.kubernetes.kustomize.tree import KustomizationTree
@@ -40,6 +41,7 @@ class Patcher:
         self.products, self._variables, self._tree = products, variables, tree
         bodies = [body for documents in tree.documents.values() for body in documents] if tree else []
         self._has_known_annotations = not any(body.get("commonAnnotations") for body in bodies)
+        self._has_affixes = any(body.get(key) for body in bodies for key in AFFIXES)
         self.unapplied: list[Table] = []
 
     def patched(self, resources: Sequence[KubernetesObject], body: Table, field: str) -> list[KubernetesObject]:
@@ -49,7 +51,7 @@ class Patcher:
         for position, resource in current.items():
             named[resource.name.value].append(position)
         for entry in body.entries(field):
-            results = [self._apply(entry, patch, current, named) for patch in self._patches(entry)]
+            results = [self._apply(field, entry, patch, current, named) for patch in self._patches(entry)]
             if not all(results):
                 self.unapplied.append(Table([(body.at[field], [entry])]))
         return [*current.values()]
@@ -72,6 +74,7 @@ class Patcher:
 
     def _apply(
         self,
+        field: str,
         entry: Scalar | Table,
         patch: Value,
         current: dict[int, KubernetesObject],
@@ -92,7 +95,7 @@ class Patcher:
                     continue
                 is_found = True
                 is_exact = is_exact and self._is_read_from_objects(resource)
-                result = self._result(resource, patch, settings)
+                result = self._result(resource, patch, settings, field)
             except (Inexact, Invalid):
                 is_exact, result = False, replace(resource, has_unapplied_patch=True)
             if result is None:
@@ -120,13 +123,19 @@ class Patcher:
         has_reader = any(chart == known.name for known in self.products.kubernetes.values_charts)
         return resource.kind == "HelmRelease" and (has_reader or bool(app_template.expand(resource, self.products)))
 
-    def _result(self, resource: KubernetesObject, patch: Value, settings: Table) -> KubernetesObject | None:
+    def _may_be_annotated(self, resource: KubernetesObject, field: str) -> bool:
+        """Return whether Kustomize may have added annotations by now. ``patchesJson6902`` itself adds none."""
+        is_changed = bool(resource.earlier_namespaces) or resource.is_patched or self._has_affixes
+        is_generated = "metadata" not in resource.body
+        return field != "patchesJson6902" or is_changed or is_generated or not self._has_known_annotations
+
+    def _result(self, resource: KubernetesObject, patch: Value, settings: Table, field: str) -> KubernetesObject | None:
         """Return the patched object, or None if the patch deletes it. May raise `Inexact`."""
         # Kustomize encodes the values of a generated Secret, and momlint does not.
         is_generated_secret = resource.kind == "Secret" and "metadata" not in resource.body
         if resource.has_unapplied_patch or is_generated_secret or not settings.keys() <= _ENTRY_KEYS:
             raise Inexact
-        before = _with_metadata(resource)
+        before = _with_metadata(resource, is_annotated=self._may_be_annotated(resource, field))
         if isinstance(patch, list):
             after: Table | None = operated(before, patch)
         elif isinstance(patch, Table):
@@ -174,11 +183,11 @@ def _added_labels(resource: KubernetesObject) -> Iterator[tuple[tuple[str, ...],
         yield from (((*path, key), value) for key, value in resource.common_labels.items())
 
 
-def _with_metadata(resource: KubernetesObject) -> Table:
+def _with_metadata(resource: KubernetesObject, *, is_annotated: bool) -> Table:
     """Return the body that a patch sees. It has the added labels, and the annotations that Kustomize itself uses."""
     at = resource.name
     body = resource.body
-    if not section(body, "metadata.annotations"):
+    if is_annotated and not section(body, "metadata.annotations"):
         body = _with_value(body, ("metadata", "annotations"), Table(), at)
     for path, value in _added_labels(resource):
         body = _with_value(body, path, at.with_value(value), at)
