@@ -26,6 +26,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--labels", type=Path, help="the table that selects the edits")
     parser.add_argument("--count", type=int, default=1, help="the number of edits of each kind in each checkout")
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--base", metavar="REF", help="pass this option to the check of each edit")
     options = parser.parse_args(arguments)
     kept = _kept_edits(options.labels) if options.labels else None
     totals: dict[str, Counter[str]] = defaultdict(Counter)
@@ -41,7 +42,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         if options.list:
             _print_edits(repository, edits)
         elif edits:
-            for edit, result in results_of(checkout, edits):
+            for edit, result in results_of(checkout, edits, options.base):
                 totals[edit.kind][result.outcome] += 1
                 print(repository, edit.name, *result, sep="\t", flush=True)
     if not options.list:

@@ -30,8 +30,8 @@ class Result(NamedTuple):
     finding: str = ""
 
 
-def results_of(checkout: Path, edits: Iterable[Edit]) -> Iterator[tuple[Edit, Result]]:
-    """Yield the result of each edit. The checkout itself is only read."""
+def results_of(checkout: Path, edits: Iterable[Edit], base: str | None = None) -> Iterator[tuple[Edit, Result]]:
+    """Yield the result of each edit, also compared with the Git revision `base`. The checkout itself is only read."""
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder, "report.json")
         options = ["--format", "json", "--output", str(report), "--no-cache", "--allow-empty", "--quiet", "-j", "1"]
@@ -42,6 +42,8 @@ def results_of(checkout: Path, edits: Iterable[Edit]) -> Iterator[tuple[Edit, Re
         main(["check", str(checkout.resolve()), *options])  # Load the code that this checkout needs.
         gc.freeze()
         before = _findings(copy, options, report)
+        if base:
+            options += ["--base", base]
         for edit in edits:
             with applied(edit, copy):
                 after = _findings(copy, options, report)
