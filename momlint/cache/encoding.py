@@ -38,7 +38,7 @@ _MODULES = frozenset(
         "momlint.verdict",
     )
 )
-COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
+_COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
 _MAX_LAZY_ITEMS = 1000
 NUMBERS = (int, float, bool, type(None))
 
@@ -63,19 +63,34 @@ def _encoded(value: Any, strings: set[str]) -> Any:
     if isinstance(value, str) and kind is not Phrase and kind.__module__ not in _MODULES:
         strings.add(value[:])
         return value[:]
-    label, parts = _parts(value)
+    label, parts = plain_parts(value) or _parts(value)
     return [label, *(_encoded(part, strings) for part in parts)]
 
 
-def _parts(value: Any) -> tuple[str, Iterable[object]]:
-    """Return the class label and the items of a collection or record. Raise `Unstorable` for any other value."""
+def plain_parts(value: Any) -> tuple[str, Iterable[object]] | None:
+    """Return the label and the items of a built-in collection or a phrase, or None for any other value."""
     kind = type(value)
-    if COLLECTIONS.get(kind.__name__) is kind:
+    if _COLLECTIONS.get(kind.__name__) is kind:
         return kind.__name__, value
     if kind is dict:
         return "dict", chain.from_iterable(value.items())
     if kind is Phrase:
         return "phrase", (value[:], value.reason, dict(value.fields), value.recorded)
+    return None
+
+
+def plain_value(label: str, parts: list[Any]) -> object:
+    """Reverse `plain_parts`. Return None for any other label."""
+    if label in _COLLECTIONS:
+        return _COLLECTIONS[label](parts)
+    if label == "dict":
+        return dict(zip(parts[::2], parts[1::2], strict=True))
+    return Phrase(*parts) if label == "phrase" else None
+
+
+def _parts(value: Any) -> tuple[str, Iterable[object]]:
+    """Return the class label and the items of a record. Raise `Unstorable` for any other value."""
+    kind = type(value)
     label = f"{kind.__module__}:{kind.__qualname__}"
     if not _is_record(kind):
         if _is_lazy_tuple(value):
@@ -107,11 +122,8 @@ def decode(encoded: Any) -> Any:
         return encoded
     label, *rest = encoded
     parts = [decode(part) if type(part) is list else part for part in rest]
-    if label in COLLECTIONS:
-        return COLLECTIONS[label](parts)
-    if label == "dict":
-        return dict(zip(parts[::2], parts[1::2], strict=True))
-    return Phrase(*parts) if label == "phrase" else _record_class(label)(*parts)
+    value = plain_value(label, parts)
+    return _record_class(label)(*parts) if value is None else value
 
 
 @cache

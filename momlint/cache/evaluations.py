@@ -7,6 +7,7 @@ a separate record states that one with a certain name has been slow.
 from __future__ import annotations
 
 import contextlib
+import math
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -28,6 +29,8 @@ T = TypeVar("T")
 
 #: A quicker evaluation is not worth storing.
 MIN_SECONDS = 0.05
+#: Storing a result may take this share of the time of its evaluation.
+MAX_SHARE = 0.3
 
 
 def reused(store: StepStore, name: object, evaluate: Callable[[], T]) -> T:
@@ -45,22 +48,26 @@ def reused(store: StepStore, name: object, evaluate: Callable[[], T]) -> T:
             result = evaluate()
     finally:
         note_queries(queries)
-    if time.process_time() - start < MIN_SECONDS:
+    seconds = time.process_time() - start
+    if seconds < MIN_SECONDS:
         return result
+    deadline = start + seconds * (1 + MAX_SHARE)
     # An argument changes if it reads lazily. A stored result would not repeat that.
     afterwards = inventory_of(evaluate)
     if afterwards and (arguments is None or arguments.digest == afterwards.digest):
         with contextlib.suppress(Unstorable):  # The next run repeats the evaluation.
-            store.put(afterwards.digest, _snapshot(result, marks, queries, afterwards), queries)
+            store.put(afterwards.digest, _snapshot(result, marks, queries, afterwards, deadline), queries)
             store.put(label, None, ())
     return result
 
 
-def _snapshot(result: object, marks: Collection[Mark], queries: set[Query], arguments: Inventory) -> object:
+def _snapshot(
+    result: object, marks: Collection[Mark], queries: set[Query], arguments: Inventory, deadline: float
+) -> object:
     from momlint.cache.snapshots import snapshot_of
 
     secrets = {credential for _, credential in marks if isinstance(credential, str)}
-    return snapshot_of((result, marks), arguments.objects, _sources(queries, arguments), secrets)
+    return snapshot_of((result, marks), arguments.objects, _sources(queries, arguments, deadline), secrets)
 
 
 def _restored(nodes: Sequence[Any], queries: set[Query], arguments: Inventory) -> Any:
@@ -73,13 +80,14 @@ def _restored(nodes: Sequence[Any], queries: set[Query], arguments: Inventory) -
     return result
 
 
-def _sources(queries: set[Query], arguments: Inventory) -> QuotedSources:
+def _sources(queries: set[Query], arguments: Inventory, deadline: float = math.inf) -> QuotedSources:
     """Return all text that an evaluation can have used. Raise `Unstorable` if a part of it is not at hand."""
     from momlint.cache.quotations import QuotedSources
 
     if any(query[0] in ("search", "parsed", "step") for query in queries):
         raise Unstorable("the result of another step")
-    return QuotedSources([*arguments.strings, *_texts(sorted(query[1] for query in queries if query[0] == "content"))])
+    files = sorted(query[1] for query in queries if query[0] == "content")
+    return QuotedSources([*arguments.strings, *_texts(files)], deadline)
 
 
 def _texts(files: Sequence[str]) -> Iterator[str]:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import re
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TypeAlias
 
@@ -13,8 +15,8 @@ from momlint.report.masking.text import find_secrets
 #: The start and the end of a part of the sources, or a word that they lack.
 Quotation: TypeAlias = tuple[int, int] | str
 
-#: Searching longer sources, or for more words, could take longer than the step that is stored.
-MAX_CHARACTERS, MAX_WORDS = 2_000_000, 20_000
+#: Searching longer sources could take longer than the step that is stored.
+MAX_CHARACTERS = 2_000_000
 
 _WORD = re.compile(r"[^\W\d_]+|\d+|.", re.DOTALL)
 #: An unknown value, such as ``${OUTPUT}``.
@@ -22,19 +24,22 @@ _PLACEHOLDER = re.compile(r"\W\{\w+\}")
 
 
 class QuotedSources:
-    """The texts that a step has received or read. A later run must pass the same ones in the same order."""
+    """The texts that a step has received or read. A later run must pass the same ones in the same order.
 
-    def __init__(self, texts: Iterable[str]) -> None:
+    `quote` raises `Unstorable` once the CPU time of the process has passed the `deadline`.
+    """
+
+    def __init__(self, texts: Iterable[str], deadline: float = math.inf) -> None:
         joined = "\n".join(dict.fromkeys([ROOT, *texts]))
         if len(joined) > MAX_CHARACTERS:
             raise Unstorable("long sources")
         # A script can change the case of a value.
         self._text = joined + joined.lower() + joined.upper()
-        self._words = 0
+        self._deadline = deadline
 
     def quote(self, value: str, *, is_secret: bool = False) -> list[Quotation]:
         """Return the parts of a string. Raise `Unstorable` if the sources lack a word of a secret in it."""
-        if (start := self._text.find(value)) >= 0:
+        if (start := self._find(value)) >= 0:
             return [(start, start + len(value))]
         parts = [*self._parts(value)]
         secrets = [value] if is_secret else [value[start:end] for start, end in find_secrets(value)]
@@ -47,17 +52,19 @@ class QuotedSources:
         """Return the string of a result of `quote`."""
         return "".join(part if isinstance(part, str) else self._text[part[0] : part[1]] for part in parts)
 
+    def _find(self, part: str, start: int = 0) -> int:
+        if time.process_time() > self._deadline:
+            raise Unstorable("too slow")
+        return self._text.find(part, start)
+
     def _parts(self, value: str) -> Iterator[Quotation]:
         """Yield the longest runs of words that the sources have, and the words between them."""
         run, start = "", 0
         for word in _WORD.findall(value):
-            self._words += 1
-            if self._words > MAX_WORDS:
-                raise Unstorable("long strings")
-            found = self._text.find(run + word, start)
+            found = self._find(run + word, start)
             if found < 0 and run:
                 yield start, start + len(run)
-                run, found = "", self._text.find(word)
+                run, found = "", self._find(word)
             if found < 0:
                 yield word
                 start = 0

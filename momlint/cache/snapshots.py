@@ -11,12 +11,10 @@ import dataclasses
 import enum
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
-from itertools import chain
 from typing import Any, TypeAlias
 
 from momlint.base.loading import load
-from momlint.base.phrasing import Phrase
-from momlint.cache.encoding import COLLECTIONS, NUMBERS, Unstorable
+from momlint.cache.encoding import NUMBERS, Unstorable, plain_parts, plain_value
 from momlint.cache.quotations import QuotedSources
 from momlint.formats.setups import Api
 from momlint.source.decoding import Text
@@ -94,21 +92,15 @@ class _Writer:
             return "string", *self._sources.quote(value, is_secret=value in self._secrets)
         if id(value) in self._given:
             return "given", self._given[id(value)]
-        label, parts = _parts(value)
+        label, parts = plain_parts(value) or _parts(value)
         return label, *map(self.add, parts)
 
 
 def _parts(value: Any) -> tuple[str, Iterable[object]]:
     """Return the label and the contents of an object. `_built` reverses this."""
     kind = type(value)
-    if COLLECTIONS.get(kind.__name__) is kind:
-        return kind.__name__, value
-    if kind is dict:
-        return "dict", chain.from_iterable(value.items())
     if kind is Text:
         return "text", [value.text]
-    if kind is Phrase:
-        return "phrase", [value[:], value.reason, dict(value.fields), value.recorded]
     if kind is partial and (function := f"{value.func.__module__}:{value.func.__qualname__}") in _FUNCTIONS:
         return function, value.args
     if isinstance(value, Api):
@@ -130,14 +122,10 @@ def _parts(value: Any) -> tuple[str, Iterable[object]]:
 
 
 def _built(label: str, parts: list[Any]) -> object:
-    if label in COLLECTIONS:
-        return COLLECTIONS[label](parts)
-    if label == "dict":
-        return dict(zip(parts[::2], parts[1::2], strict=True))
+    if (plain := plain_value(label, parts)) is not None:
+        return plain
     if label == "text":
         return Text(*parts)
-    if label == "phrase":
-        return Phrase(*parts)
     if label in _FUNCTIONS:
         return partial(load(label), *parts)
     if label == "api" and parts[0].startswith("momlint.products."):

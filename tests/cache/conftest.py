@@ -13,6 +13,8 @@ def check(run, monkeypatch, tmp_path):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "home"))
     # A test checks its files at once, and changes them only between runs.
     monkeypatch.setattr("momlint.base.recording.TICK_NANOSECONDS", -1)
+    # Store every evaluation, however long it and its storing take.
     monkeypatch.setattr("momlint.cache.evaluations.MIN_SECONDS", 0)
+    monkeypatch.setattr("momlint.cache.evaluations.MAX_SHARE", float("inf"))
     write(CHAIN)
     return Cached(run, monkeypatch, tmp_path)
