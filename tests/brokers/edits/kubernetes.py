@@ -58,14 +58,25 @@ def observe_on(plane: ControlPlane, edited: Deployment) -> Observation:
     """
     plane.clear()
     plane.set_machines(_ZONES)
+    _start_client(plane, edited)
     failures = list(_failures(plane, edited))
     conditions = tuple(dict.fromkeys(condition for condition, _ in failures))
     return Observation((), {}, conditions, tuple(evidence for _, evidence in failures))
 
 
+def _start_client(plane: ControlPlane, edited: Deployment) -> None:
+    """Start the client first, in the last zone. A spread constraint that counts it then lets brokers share a zone."""
+    for manifest in yaml.safe_load_all(edited.files["deploy/others.yaml"]):
+        if manifest["kind"] == "Deployment":
+            manifest["spec"]["template"]["spec"]["nodeName"] = max(_ZONES)
+        refusal = plane.apply(manifest)
+        assert not refusal, refusal
+    plane.settle()
+
+
 def _failures(plane: ControlPlane, edited: Deployment) -> Iterator[tuple[str, str]]:
     services = {}
-    for manifest in yaml.safe_load_all(f"{edited.files[EDITED]}---\n{edited.files['deploy/others.yaml']}"):
+    for manifest in yaml.safe_load_all(edited.files[EDITED]):
         if isinstance(metadata := manifest.get("metadata"), dict):
             metadata["namespace"] = metadata.get("namespace") or _NAMESPACE
         if strict_refusal := plane.apply(manifest):
