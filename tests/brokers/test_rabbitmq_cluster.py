@@ -162,6 +162,12 @@ def test_members_that_fail(tmp_path: Path) -> None:
             )
 
 
+def wait_until_saved(nodes: Nodes, system: str, server: str) -> None:
+    """Wait until a Raft system has saved the name of a server. A node that is killed earlier forgets that server."""
+    (saved_names,) = nodes.data.glob(f"*/{system}/*/names.dets")
+    wait_until(lambda: server.encode() in saved_names.read_bytes(), f"the saved name {server}")
+
+
 def test_a_single_node_that_restarts(tmp_path: Path) -> None:
     names = names_of(SINGLE_QUEUES)
 
@@ -174,9 +180,9 @@ def test_a_single_node_that_restarts(tmp_path: Path) -> None:
         node = nodes.ready("r1")
         declare(node, SINGLE_QUEUES)
         assert_writable(node, {*names}, names)
-        # RabbitMQ saves the name of a new quorum queue at intervals. A node that is killed earlier forgets it.
-        (saved_names,) = nodes.data.glob("*/quorum/*/names.dets")
-        wait_until(lambda: b"%2F_quorum" in saved_names.read_bytes(), "the saved name of the quorum queue")
+        wait_until_saved(nodes, "quorum", "%2F_quorum")
+        wait_until_saved(nodes, "coordination", "rabbitmq_metadata")
+        wait_until_saved(nodes, "coordination", "rabbit_stream_coordinator")
         nodes.kill()
 
         nodes.start("renamed")
