@@ -1,7 +1,7 @@
 """Stores the results of slow evaluations, such as that of a shell script, with the credentials that they mark.
 
-The key of an evaluation is the fingerprint of its arguments. Most evaluations take less time than that fingerprint, so
-a separate record states that one with a certain name has been slow.
+The key of an evaluation is the fingerprint of its arguments. A separate record names each slow evaluation, so the
+quick ones need no fingerprint.
 """
 
 from __future__ import annotations

@@ -89,6 +89,15 @@ def test_a_variable_repeats_the_scripts(check, evaluated):
     assert evaluated == {"shovel", "edge", "pods"}
 
 
+def test_the_images_setting_repeats_the_scripts(check, evaluated):
+    write({"momlint.toml": 'images."acme/bus" = "application"'})
+    check()
+    evaluated.clear()
+    write({"momlint.toml": 'images."acme/bus" = "rabbitmq:4"'})
+    check()
+    assert evaluated == {"shovel", "edge", "pods"}
+
+
 def test_a_stored_script_still_masks_its_password(check, evaluated):
     check()
     # Another option repeats the checks of the deployments.
