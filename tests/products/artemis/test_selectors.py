@@ -81,8 +81,13 @@ def test_a_verdict_holds_whether_the_filter_passes_everything_or_nothing(seed):
         closed = dict(bodies)
         bodies[name] += link.replace('"q"', f'"q{number}"').replace(">q<", f">q{number}<")
     opened = {name: body.replace(FILTER, "") for name, body in bodies.items()}
-    actual, *extremes = (verdict(report(**variant)).partition(":")[0] for variant in (bodies, opened, closed))
-    assert actual == "Incomplete" or extremes == [actual, actual]
+    reports = [report(**variant) for variant in (bodies, opened, closed)]
+    actual, *extremes = (verdict(found).partition(":")[0] for found in reports)
+    if actual == "Not proved" and not reports[0].summary.complete:
+        # A duplicate that needs no filtered link is certain. The filter may still let a loop through.
+        assert {*extremes} <= {"Not proved", "Failed"}
+    else:
+        assert actual == "Incomplete" or extremes == [actual, actual]
 
 
 def test_an_undeclared_queue_matters_once_its_broker_has_another_link():
