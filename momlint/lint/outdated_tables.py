@@ -38,7 +38,9 @@ def with_outdated_tables(findings: list[Finding], loaded: LoadedTopology, select
             others.append(finding)
     if all(fault.severity is Severity.NOTE for fault in faults):
         return [*others, *faults]
-    return [*others, _summary(outdated, faults, loaded), *(replace(fault, is_hidden=True) for fault in faults)]
+    causes = ((outdated.code, outdated.file, outdated.span),)
+    hidden = (replace(fault, is_hidden=True, causes=causes) for fault in faults)
+    return [*others, _summary(outdated, faults, loaded), *hidden]
 
 
 def _summary(outdated: Finding, faults: Sequence[Finding], loaded: LoadedTopology) -> Finding:

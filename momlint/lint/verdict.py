@@ -7,7 +7,7 @@ findings mean (`momlint.meaning.Meaning`), so this module names none. All its fu
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Final
 
@@ -124,9 +124,9 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
         if entry.undecided or entry.unchecked or not summary.complete:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
         if refuting or (entry.violated and summary.complete):
-            state, reason, evidence = State.FAILS, _reason(refuting), _evidence(refuting)
+            state, reason, evidence = State.FAILS, _reason(refuting, by_code), _evidence(refuting)
         elif doubting:
-            state, reason, evidence = State.DOUBTED, _reason(doubting), _evidence(doubting)
+            state, reason, evidence = State.DOUBTED, _reason(doubting, by_code), _evidence(doubting)
         elif entry.undecided:
             state, reason, evidence = State.UNDECIDED, entry.undecided, unanswered
         elif not summary.complete:
@@ -157,11 +157,17 @@ def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:
     return bool(entry.routes and doubts - {Property.FORBIDDEN_DELIVERY})
 
 
-def _reason(findings: Sequence[Finding]) -> str:
-    """Name the first finding behind a state, and prefer one that the report can show."""
+def _reason(findings: Sequence[Finding], by_code: Mapping[str, Sequence[Finding]]) -> str:
+    """Name the first finding behind a state, and prefer one that the report can show, or else its cause."""
     if not findings:
         return "a check refutes it"
-    return citation(min(findings, key=lambda finding: (finding.is_hidden, finding.severity.rank, finding.sort_key)))
+    first = min(findings, key=lambda finding: (finding.is_hidden, finding.severity.rank, finding.sort_key))
+    if first.is_hidden:
+        for code, file, span in first.causes:
+            for cause in by_code.get(code, ()):
+                if (cause.file, cause.span) == (file, span) and not cause.is_hidden:
+                    return citation(cause)
+    return citation(first)
 
 
 def citation(finding: Finding) -> str:

@@ -59,6 +59,15 @@ def test_ignoring_the_finding_shows_those_that_it_replaces():
     assert {finding.code for finding in faults(text, ignore=["MOM411"])} == {"MOM108", "MOM304"}
 
 
+@pytest.mark.parametrize(("ignore", "cited"), [([], "MOM411"), (["MOM411"], "MOM304")])
+def test_a_failed_requirement_cites_the_finding_that_the_report_shows(ignore, cited):
+    topics = "topics: {prices: {publishers: [a], subscribers: [c]}}\n"
+    FILE.write_text(plan(SQUARE + topics + TOLERATE).replace(", [a, c]]", "]"))
+    (requirement,) = momlint.check(FILE, engine="graph", ignore=ignore).verdict.requirements
+    assert requirement.state == "fails"
+    assert requirement.reason.endswith(f"({cited})")
+
+
 def test_a_loop_in_outdated_tables_keeps_its_error():
     topology = yaml.safe_load(plan(SQUARE + TOLERATE))
     topology["links"].append(["b", "d"])
