@@ -87,7 +87,7 @@ _OTHER_CONDITIONS: Final = {
     "separate-machines": "members fail one by one, although some may share a machine (require `machines: 1`)",
     "ready-members": "a member that is ready after an eviction has caught up",
     "stop-hook": "the operator's stop hook holds an evicted member until its queues have a spare copy",
-    "clients-rescheduled": "Kubernetes restarts lost clients and mirroring workers elsewhere",
+    "clients-rescheduled": "Kubernetes restarts lost services and mirroring workers elsewhere",
     "external-brokers-stay-up": "external brokers do not fail with these machines or zones",
     "stated-images": "private images are what `images` says",
     "started-together": "Compose files in one folder run together",
@@ -220,7 +220,7 @@ def assumed_of_clients(
             for condition, (singular, plural) in _CLIENT_CONDITIONS.items()
             if condition in assumed
         ]
-        yield f"Assumed: the {'clients' if is_plural else 'client'} {listed(names)} {joined(verbs)}."
+        yield f"Assumed: the {'services' if is_plural else 'service'} {listed(names)} {joined(verbs)}."
 
 
 def assumed_recovery(assumptions: Sequence[Assumption]) -> Iterator[str]:

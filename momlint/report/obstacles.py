@@ -86,7 +86,7 @@ def _obstacle(report: Report) -> str:
         clauses = sorted({meaning.obstacle for meaning in meanings if Property.LINKS in meaning.doubts})
         return f"{', and '.join(clauses) or Meaning().obstacle} ({doubted[Property.LINKS]})"
     if Property.CLIENT_ACCESS in doubted:
-        return f"a client may not be able to use its broker ({doubted[Property.CLIENT_ACCESS]})"
+        return f"a service may not be able to use its broker ({doubted[Property.CLIENT_ACCESS]})"
     if Property.INTERNAL_ROUTING in doubted:
         codes = doubted[Property.INTERNAL_ROUTING]
         return f"checked {claims.settings_inside(proof)}, and a setting may not route as intended ({codes})"

@@ -226,7 +226,7 @@ class Survival:
         self.ledger.violate("MOM602", {key for key, _ in verdict.too_far})
         for key, target in verdict.leaked:
             if isinstance(target, ClientEnd) and target.hop.readable is None:
-                self.ledger.leave_unchecked(f"the rights of the client `{target.name}` are unknown", [key])
+                self.ledger.leave_unchecked(f"the rights of the service `{target.name}` are unknown", [key])
             else:
                 self.ledger.violate("MOM819", [key])
 

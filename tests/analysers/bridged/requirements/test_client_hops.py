@@ -151,10 +151,10 @@ def test_a_missing_link_names_the_clients(check: Check) -> None:
 def test_the_verdict_names_each_assumption(check: Check) -> None:
     report = check(ROUTE, hop("pump", "edge", conditions=(), writable=None), hop("board", "hub", protocol="kafka"))
     assert report.verdict.status is Status.PROVED
-    assert "Assumed: the client `pump` connects, logs in, has permission and writes the required" in verdict_text(
+    assert "Assumed: the service `pump` connects, logs in, has permission and writes the required" in verdict_text(
         report
     )
-    assert "Assumed: the client `board` needs no group that it may not join and reads the" in verdict_text(report)
+    assert "Assumed: the service `board` needs no group that it may not join and reads the" in verdict_text(report)
     assert "from <code>pump</code> to <code>board</code>" in markdown.render(report)
     verdict = json.loads(json_report.render(report))["verdict"]
     assert {"condition": "client-group", "links": 0} in verdict["assumptions"]
