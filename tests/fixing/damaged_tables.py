@@ -118,7 +118,7 @@ class RouteOracle:
 
 
 def rows_of(text: str) -> list[Row]:
-    tables = yaml.safe_load(text)["failures"]["recovery"]
+    tables = yaml.load(text, yaml.CSafeLoader)["failures"]["recovery"]
     return [Row(at, entry["to"], entry["via"], entry["colours"]) for at, rows in tables.items() for entry in rows or ()]
 
 

@@ -74,7 +74,7 @@ class Found:
 @lru_cache(maxsize=4)
 def parsed(text: str) -> dict[str, Any]:
     """Parse a topology into plain values."""
-    return dict(yaml.safe_load(text))
+    return dict(yaml.load(text, yaml.CSafeLoader))
 
 
 def published(text: str, broker: str, topic: str, most: int = 300) -> Found:

@@ -26,7 +26,7 @@ class Client(tuple):
 
 class Oracle:
     def __init__(self, text: str) -> None:
-        section = yaml.safe_load(text)["pubsub"]
+        section = yaml.load(text, yaml.CSafeLoader)["pubsub"]
         self.messages = {
             name: {"topic": "main", "retained": False, **(entry or {})} for name, entry in section["messages"].items()
         }

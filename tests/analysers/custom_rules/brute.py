@@ -33,7 +33,7 @@ class Model:
 
     def __init__(self, text: str) -> None:
         self.topology: Topology = parse(text)
-        data: dict[str, Any] = yaml.load(text, Loader=yaml.BaseLoader)
+        data: dict[str, Any] = yaml.load(text, Loader=yaml.CBaseLoader)
         brokers = {name: found or {} for name, found in data["brokers"].items()}
         self.tags = {name: set(found.get("tags", ())) for name, found in brokers.items()}
         self.site = {name: found.get("site", ("none", name)) for name, found in brokers.items()}
@@ -116,12 +116,13 @@ def does_not_survive(model: Model, topic_tag: str | None, promise: tuple[int, in
             colours = [None]
         without_colour |= not colours
         left = arcs(topology, failure)
+        tables_by_colour = [tables_in(topology, colour, failure) for colour in colours]
         for source, dest, of in model.pairs(topics):
             if {source, dest} & failure[1]:
                 continue
             if dest not in reach(left, source, topology.stubs):
                 broken |= of
-            for colour in colours:
-                if walked(topology, tables_in(topology, colour, failure), (full, left), source, dest)[0] != "arrives":
+            for tables in tables_by_colour:
+                if walked(topology, tables, (full, left), source, dest)[0] != "arrives":
                     broken |= of
     return broken, without_colour

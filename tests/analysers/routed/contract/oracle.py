@@ -10,6 +10,7 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from fractions import Fraction
 from itertools import combinations
+from math import lcm
 from typing import Any
 
 import yaml
@@ -74,7 +75,7 @@ class Expected:
 
 def parse(text: str) -> Topology:
     """Parse a valid topology file, reading every scalar as a string."""
-    data = yaml.load(text, Loader=yaml.BaseLoader)
+    data = yaml.load(text, Loader=yaml.CBaseLoader)
     brokers = {name: Fraction((found or {}).get("processing_ms", "0")) for name, found in data["brokers"].items()}
     links = []
     for item in data.get("links") or []:
@@ -191,15 +192,18 @@ def reach(left: Arcs, source: str, stubs: frozenset[str] = frozenset()) -> set[s
 def shortest_tables(topology: Topology, failure: Failure) -> Tables:
     """Compute shortest-path tables with Bellman-Ford. Ties go to the first declared broker."""
     left = arcs(topology, failure)
+    # Integers are as exact as fractions, and much quicker.
+    scale = lcm(*(cost.denominator for link in topology.links for cost in link.cost.values()))
+    costs = {(at, to): int(min(links)[0] * scale) for at, near in left.items() for to, links in near.items()}
     tables: Tables = {}
     for dest in left:
-        distance = {dest: Fraction(0)}
-        for _ in left:
-            for at, near in left.items():
-                for to, links in near.items():
-                    if to in distance and (to == dest or to not in topology.stubs):
-                        cost = min(links)[0] + distance[to]
-                        distance[at] = min(distance.get(at, cost), cost)
+        previous, distance = {}, {dest: 0}
+        while distance != previous:
+            previous = dict(distance)
+            for (at, to), link_cost in costs.items():
+                if to in distance and (to == dest or to not in topology.stubs):
+                    cost = link_cost + distance[to]
+                    distance[at] = min(distance.get(at, cost), cost)
         for at in left:
             if at != dest and at in distance:
                 tables[at, dest] = next(
@@ -208,7 +212,7 @@ def shortest_tables(topology: Topology, failure: Failure) -> Tables:
                     if to in left[at]
                     and to in distance
                     and (to == dest or to not in topology.stubs)
-                    and min(left[at][to])[0] + distance[to] == distance[at]
+                    and costs[at, to] + distance[to] == distance[at]
                 )
     return tables
 

@@ -156,7 +156,7 @@ def test_additions_never_hide_errors(
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
         rng = random.Random(f"{change.__name__} {seed}")
         text = random_topology(rng)
-        data = yaml.load(text, Loader=yaml.BaseLoader)
+        data = yaml.load(text, Loader=yaml.CBaseLoader)
         if not change(rng, parse(text), data):
             continue
         more = written(data)
