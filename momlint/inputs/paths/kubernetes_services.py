@@ -89,6 +89,9 @@ class PodPaths:
         unmet = {key: value for key, value in missed.selector.items() if pod.labels.get(key) != value}
         if not unmet or any(map(is_automatic, unmet)):
             return None
+        stopped = (service.pod for service in target.project.stopped if service.pod)
+        if any(missed.selector.items() <= other.labels.items() for other in stopped):
+            return None  # The Service is meant for a workload without replicas.
         if target.project.problems or self._repository.around(target).may_start_pod(missed.selector, unmet.values()):
             return None
         message = phrase("service-selects-nothing", service=missed.name.value, broker=target.name)

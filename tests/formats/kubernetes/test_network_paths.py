@@ -266,6 +266,19 @@ def test_a_selector_that_misses_the_broker_breaks_the_link():
     assert check().findings[0].affected.topics
 
 
+@pytest.mark.slow
+def test_the_service_of_a_stopped_broker_is_not_meant_for_another_broker():
+    require_renderers()
+    ports = {"ports": [{"containerPort": 1883}]}
+    hub = dump(config_map("mq-hub"), workload("mq-hub", replicas=0), service("mq-hub"))
+    edge = dump(config_map("mq", "mq-hub:1883"), workload("mq", container=ports), service("mq"))
+    write({"Chart.yaml": "apiVersion: v2\nname: site\nversion: 1.0.0\n", "templates/edge.yaml": edge})
+    write({"templates/hub.yaml": hub.replace("app: mq-hub", 'app: {{ print "mq-" "centre" }}')})
+    report = check(render=True)
+    assert report.summary.links == 1
+    assert "service-selects-nothing" not in {finding.reason for finding in report.findings}
+
+
 def test_a_link_through_a_missed_selector_still_closes_a_loop():
     pair(missed_hub("edge:1883"))
     assert codes(check()) == ["MOM801 error", "MOM808 error"]
