@@ -57,7 +57,7 @@ def mutate(rng):
     elif action in ("rename", "copy") and other != file:
         (os.rename if action == "rename" else shutil.copy)(file, other)
         return other
-    elif action == "delete":
+    elif action == "delete" and len(files) > 1:
         file.unlink()
         return "README.md"
     elif action == "unrelated":
