@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import cache
 from itertools import combinations_with_replacement, permutations
 from typing import Any
 
@@ -47,6 +48,8 @@ class Oracle:
         self.compiled: dict[str, Any] = {}
         #: The (role, step index) of every step taken during the search.
         self.taken: set[tuple[str, int]] = set()
+        # A search meets the same few clients in many configurations.
+        self.holds, self.receive = cache(self.holds), cache(self.receive)
 
     @staticmethod
     def states_of(role: dict[str, Any]) -> set[str]:
@@ -233,16 +236,14 @@ class Oracle:
     def canonical(self, config: tuple[Any, ...]) -> tuple[Any, ...]:
         """Sort the interchangeable clients into a canonical order."""
         workers, retained, clients = config
+        parts = [part for task in workers if task is not IDLE for part in task[1:]]
 
         def look(number: int) -> Any:
-            role, state, online, lists, queue, facts = clients[number]
-            tasks = tuple(
-                (number in task[1], number in task[2], number in task[3]) if task is not IDLE else ()
-                for task in workers
-            )
-            return (role, state, online, sorted(lists), sorted(queue), sorted(facts), tasks)
+            return _sortable(clients[number]), [number in part for part in parts]
 
         order = sorted(range(len(clients)), key=look)
+        if order == sorted(order):
+            return config
         place = {old: new for new, old in enumerate(order)}
         moved = tuple(
             IDLE if task is IDLE else (task[0], *(frozenset(place[n] for n in part) for part in task[1:]))
@@ -260,7 +261,7 @@ class Oracle:
     def shortest(self, never: list[str], clients: int, most: int = 100_000) -> int | None:
         """Return the length of a shortest trace with `clients` clients, or None. May raise `TooMany`."""
         layer = list(dict.fromkeys(self.canonical(self.start(roles)) for roles in self.splits(clients)))
-        known = set(layer)
+        known, met = set(layer), set(layer)
         steps = 0
         while layer:
             for config in layer:
@@ -269,6 +270,9 @@ class Oracle:
             after = []
             for config in layer:
                 for found in self.successors(config):
+                    if found in met:
+                        continue
+                    met.add(found)
                     canonical = self.canonical(found)
                     if canonical not in known:
                         known.add(canonical)
@@ -277,6 +281,12 @@ class Oracle:
                 raise TooMany
             layer, steps = after, steps + 1
         return None
+
+
+@cache
+def _sortable(client: tuple[Any, ...]) -> tuple[Any, ...]:
+    role, state, online, lists, queue, facts = client
+    return role, state, online, sorted(lists), sorted(queue), sorted(facts)
 
 
 def _with(items: tuple[Any, ...], index: int, item: Any) -> tuple[Any, ...]:
