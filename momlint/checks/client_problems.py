@@ -75,7 +75,7 @@ def permission_problem(
     who = phrase("named-user", name=account.user) if account.user else phrase("client-user")
     right = needs[0].what if len(needs) == 1 else phrase("right-to-use", kind=name.kind, name=name.name)
     message = phrase("client-lacks-right", client=application.name, who=who, what=right, broker=account.node)
-    advice = f"correct the name, or {', or '.join(need.advice for need in needs)}"
+    advice = f"correct the name, or {', or '.join(dict.fromkeys(need.advice for need in needs))}"
     related = () if account.grants_at is None else (Related(*account.grants_at, "the user's rights are declared here"),)
     data = {"client": application.name, name.kind: name.name or ""}
     return Problem(

@@ -102,8 +102,20 @@ def test_a_container_has_only_the_listeners_that_it_states(port, expected):
     assert faults() == expected
 
 
+@pytest.mark.parametrize(("kind", "name"), [("topic", "parcels"), ("group", "tracker")])
+def test_a_denial_of_describe_stops_a_reader(kind, name):
+    grants = acl("parcels", "Read"), acl("tracker", "Read", kind="group")
+    write({"all.yaml": secured() + user("tracker", *grants, acl(name, "Describe", kind=kind, type="deny"))})
+    write({"app.yaml": client(USERNAME="tracker", TOPIC="parcels", GROUP_ID="tracker")})
+    (finding,) = check(select=REFUSED).findings
+    assert finding.help.startswith(f"correct the name, or narrow the ACL that denies access to the {kind} `{name}`")
+
+
 def authorises(entries, kind, name, operation, address):
-    """Decide as Kafka does: any matching denial refuses, and otherwise any matching permission allows."""
+    """Decide as Kafka does: any matching denial refuses, and otherwise any matching permission allows.
+
+    A client first describes the resource, so a denial of ``Describe`` stops it too.
+    """
     effects = set()
     for entry in entries:
         pattern = entry["resource"]
@@ -112,6 +124,7 @@ def authorises(entries, kind, name, operation, address):
         else:
             is_named = pattern["name"] in (name, "*")
         has_operation = "All" in entry["operations"] or operation in entry["operations"]
+        has_operation |= entry["type"] == "deny" and "Describe" in entry["operations"]
         if pattern["type"] == kind and is_named and has_operation and entry["host"] in ("*", address):
             effects.add(entry["type"])
     return effects == {"allow"}

@@ -145,6 +145,10 @@ class _Cluster:
             return None
         kind = _RESOURCES[use.kind]
         matching = grants_of(self._users.matching(user, kind, need.name), kind, operation)
+        if any(not grant.allows and grant.pattern is not None for grant in matching):
+            advice = f"narrow the ACL that denies access to the {kind} `{need.name}`"
+            is_allowed = any(grant.allows for grant in matching)
+            need = need._replace(advice=advice if is_allowed else f"{advice} and allow `{operation}`")
         # Each of these ACLs matches the name, so the comparison of patterns is already done.
         grants = [grant if grant.pattern is None else grant._replace(pattern=need.name) for grant in matching]
         unlisted = self._allows_unlisted(user, kind, need.name)

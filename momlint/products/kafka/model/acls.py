@@ -78,7 +78,12 @@ class Acl(NamedTuple):
         return self.name + "*" if self.is_prefix else self.name
 
     def includes(self, operation: str) -> bool:
-        """Return whether it applies to an operation. Kafka implies only describe rights, which no check needs."""
+        """Return whether it applies to an operation.
+
+        A client describes a resource before it reads or writes it. Those rights imply ``Describe``, but a denial wins.
+        """
+        if not self.allows and "Describe" in self.operations and operation in (READ, WRITE):
+            return True
         return operation in self.operations or ALL in self.operations
 
 
