@@ -25,13 +25,29 @@ _WILDCARD: Final = re.compile(r"[*>#+]")
 
 
 class _Names:
-    """The names of one kind at one broker."""
+    """The names of one kind at one broker, as its MQTT clients or its other clients spell them."""
 
-    def __init__(self, declared: Mapping[str, Location]) -> None:
-        self.declared = declared
+    def __init__(self, declared: Mapping[str, Location], *, is_mqtt: bool) -> None:
+        self._is_mqtt = is_mqtt
+        self.declared = {self._spelt(name, is_mqtt=False): location for name, location in declared.items()}
         #: The clients that may write or read each name, with the setting that names it.
         self.writers: dict[str, dict[str, Location]] = defaultdict(dict)
         self.readers: dict[str, dict[str, Location]] = defaultdict(dict)
+
+    def add(self, text: str, name: ClientName, hop: ClientHop) -> None:
+        """Record that a client uses a name."""
+        spelt = self._spelt(text, is_mqtt=_is_mqtt_topic(name, hop))
+        if name.direction != "reads":
+            self.writers[spelt][hop.client] = name.location
+        if name.direction != "writes":
+            self.readers[spelt][hop.client] = name.location
+
+    def _spelt(self, name: str, *, is_mqtt: bool) -> str:
+        """Translate a name. A broker with several protocols treats MQTT's ``a/b`` as ``a.b``."""
+        if is_mqtt == self._is_mqtt:
+            return name
+        source, target = ("/", ".") if is_mqtt else (".", "/")
+        return name if target in name else name.replace(source, target)
 
     @cached_property
     def _by_key(self) -> Mapping[str, list[str]]:
@@ -69,22 +85,20 @@ def with_near_misses(
 
     `declared` has the names that the configuration creates, by broker and kind.
     """
-    tables: dict[tuple[str, NameKind], _Names] = {}
+    tables: dict[tuple[str, NameKind], dict[bool, _Names]] = {}
     for hop in hops:
         for text, name in _literal_names(hop):
             key = hop.node, name.kind
             if key not in tables:
-                tables[key] = _Names(declared.get(key, {}))
-            if name.direction != "reads":
-                tables[key].writers[text][hop.client] = name.location
-            if name.direction != "writes":
-                tables[key].readers[text][hop.client] = name.location
+                tables[key] = {is_mqtt: _Names(declared.get(key, {}), is_mqtt=is_mqtt) for is_mqtt in (False, True)}
+            for table in tables[key].values():
+                table.add(text, name, hop)
 
     marked, problems = [], []
     for hop in hops:
         meant_for = {}
         for text, name in _literal_names(hop):
-            table = tables[hop.node, name.kind]
+            table = tables[hop.node, name.kind][_is_mqtt_topic(name, hop)]
             if match := _meant(text, name, hop, table):
                 meant, location = match
                 meant_for[name.kind, text] = meant
@@ -96,6 +110,10 @@ def with_near_misses(
         else:
             marked.append(hop)
     return marked, problems
+
+
+def _is_mqtt_topic(name: ClientName, hop: ClientHop) -> bool:
+    return hop.protocol == "mqtt" and name.kind == "topic"
 
 
 def _literal_names(hop: ClientHop) -> Iterator[tuple[str, ClientName]]:

@@ -230,3 +230,26 @@ def test_activemq_refuses_an_unlisted_user_and_another_protocol(tmp_path):
     }
     assert broken == {"amqp": [Condition.LOGIN], "mqtt": [Condition.LOGIN], "lost": [Condition.CONNECT], "known": []}
     assert all("link" not in f"{finding.message} {finding.help}" for finding in checked.findings)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("written", "read", "meant"),
+    [
+        ("rides/ended", "rides.ended", ""),
+        ("rides.ended", "rides/ended", ""),
+        ("rides/ended", "rides.endde", "rides.ended"),
+        ("rides.ended", "rides/endde", "rides/ended"),
+    ],
+)
+def test_a_near_miss_between_mqtt_and_nats_uses_the_readers_separator(written, read, meant, tmp_path):
+    def variables(key, name):
+        if "/" in name:
+            return {"MQTT_URL": "mqtt://broker:1883", f"MQTT_{key}": name}
+        return {"NATS_URL": "nats://broker:4222", f"NATS_{key}": name}
+
+    write({"nats.conf": "server_name: a\njetstream {}\nmqtt { port: 1883 }\n"})
+    clients = {"writer": variables("PUBLISH_TOPIC", written), "reader": variables("SUBSCRIBE_TOPIC", read)}
+    checked = check_compose(tmp_path, NATS, clients)
+    assert [name.near_miss for name in checked.hops["reader"].names] == [meant]
+    assert checked.count("MOM808", "reader") == bool(meant)
