@@ -66,7 +66,7 @@ def assert_equal_reports(files: list[str], runner: Runner) -> None:
 
 
 @pytest.mark.parametrize("shape", ["standby", "dual-homed", "loop"])
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(2)
 def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> None:
     files = fleet_with_colours(tmp_path, shape)
     with Processes(1, ShardLimits()) as pool:

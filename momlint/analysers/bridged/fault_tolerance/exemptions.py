@@ -78,7 +78,14 @@ class ScenarioExemptions:
         self._scenario = scenario
         self._down = bit_set(scenario.down)
         self._stranded_publishers = _without_target(scenario.moved.publishers)
-        self._sources_with = cache(lambda brokers: _sources(scenario.repaired(brokers).relay))
+        # A worker may receive this object, and pickle cannot store a cached function.
+        self._repaired_sources: dict[tuple[int, ...], Sequence[int]] = {}
+
+    def _sources_with(self, brokers: tuple[int, ...]) -> Sequence[int]:
+        """Return `sources` as it would be if these brokers had not failed."""
+        if brokers not in self._repaired_sources:
+            self._repaired_sources[brokers] = _sources(self._scenario.repaired(brokers).relay)
+        return self._repaired_sources[brokers]
 
     def count(self, all_routes: Iterable[RequiredRoutes]) -> Exempt:
         """Count the exempt routes."""
