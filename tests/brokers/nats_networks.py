@@ -26,12 +26,12 @@ def servers(brokers):
     return on_loopback({name[0]: f'listen: "0.0.0.0:4222"\n{text}\n' for name, text in brokers.items()})
 
 
-def predicted(folder, files, brokers, filters):
+def predicted(folder, files, brokers, filters, faults=()):
     configs = {name: {"config": f"{name}.conf"} for name in files}
     subscriptions = [{"at": name, "filter": subject_filter} for name in brokers for subject_filter in filters]
     manifest, path = f"momlint: 1\nbrokers: {configs}\nsubscriptions: {subscriptions}", str(folder / "m.yaml")
     (loaded,) = open_bytes(manifest.encode(), path, Access.of(path)).topologies
-    assert not loaded.problems
+    assert [problem.code for problem in loaded.problems] == [*faults]
     relay = relay_of(loaded.topology)
     return {
         (origin, subject, *arrival): count

@@ -25,6 +25,7 @@ from tests.support.timing import HANG_SECONDS
 PASSWORD = "example-only"
 EXCHANGES = {"orders": "topic", "billing": "topic", "audit": "fanout"}
 QUEUES = ("orders-in", "billing-in", "audit-log")
+MISSPELT = ("biling", "biling-in")
 NAMES = {
     "exchange": (*EXCHANGES, *EXCHANGES, "amq.topic", "orders-new", "biling"),
     "queue": (*QUEUES, *QUEUES, "orders-work", "biling-in"),
@@ -165,7 +166,10 @@ class _Site:
             for name in application.names:
                 outcome = self._outcome(client, application.user, name)
                 expected = {"name missing": "client-names-undeclared", "name refused": "client-lacks-right"}
-                assert faults.get(name.name) == expected.get(outcome), (name, outcome, *context)
+                accepted = {expected.get(outcome)}
+                if outcome == "name permitted" and name.name in MISSPELT:
+                    accepted.add("client-near-miss")  # The name works only if some user declares it.
+                assert faults.get(name.name) in accepted, (name, outcome, *context)
                 standing = next(judged.standing for judged in hop.names if judged.kind == name.kind)
                 assert standing.value != "met" or outcome == "name permitted", (name, outcome, *context)
                 yield outcome

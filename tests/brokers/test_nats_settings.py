@@ -79,7 +79,8 @@ def test_deliveries_between_brokers(case, tmp_path):
     files, ports = servers(brokers)
     seen = deliveries(files, ports, tmp_path, brokers, SUBJECTS, filters)
     between = {key: count for key, count in seen.items() if key[0] != key[2]}
-    assert predicted(tmp_path, files, brokers, filters) == between != {}
+    faults = ["MOM830"] if case == "responses only" else []
+    assert predicted(tmp_path, files, brokers, filters, faults) == between != {}
 
 
 def test_a_hub_with_users_refuses_a_remote_without_a_login(tmp_path):
