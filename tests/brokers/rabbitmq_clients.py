@@ -125,6 +125,10 @@ def compare(rabbit: Rabbit, seed: int) -> Counter[str]:
     outcomes: Counter[str] = Counter()
     for application in setup.applications:
         own = {name: reason for (client, name), reason in faults.items() if client == application.name}
+        # The warning about a planted typing error is true, whatever the broker permits.
+        for name in MISSPELT:
+            if own.get(name) == "client-near-miss":
+                del own[name]
         with closing(_Site(rabbit, setup)) as site:
             outcomes.update(site.compare(application, own, hops[application.name]))
     return outcomes
@@ -166,10 +170,7 @@ class _Site:
             for name in application.names:
                 outcome = self._outcome(client, application.user, name)
                 expected = {"name missing": "client-names-undeclared", "name refused": "client-lacks-right"}
-                accepted = {expected.get(outcome)}
-                if outcome == "name permitted" and name.name in MISSPELT:
-                    accepted.add("client-near-miss")  # The name works only if some user declares it.
-                assert faults.get(name.name) in accepted, (name, outcome, *context)
+                assert faults.get(name.name) == expected.get(outcome), (name, outcome, *context)
                 standing = next(judged.standing for judged in hop.names if judged.kind == name.kind)
                 assert standing.value != "met" or outcome == "name permitted", (name, outcome, *context)
                 yield outcome
