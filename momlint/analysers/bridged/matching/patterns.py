@@ -104,6 +104,8 @@ class _Automaton:
         self.heeded = [self._heeds(self._places[0])]
         #: Whether every token continues the matches that the fresh token continues, unless it starts with ``$``.
         self.is_monotone = not any(item.kind in ("letter", "word", "table") for item in constraint.pattern.items)
+        #: The letters of each transition, if the pattern is a regular expression.
+        self.letter_sets = {letters for item in constraint.pattern.items for letters, _ in item.moves}
 
     def step(self, state: int, token: str) -> int:
         """Return the state reached by reading `token`."""
@@ -218,6 +220,10 @@ class TopicSets:
         automata = [self._automaton(constraint) for constraint in constraints]
         inside = len(topics.inside)
         alphabet = self.alphabet(constraints)
+        if letter_sets := {letters for automaton in automata for letters in automaton.letter_sets}:
+            if self._has_disjoint_pair(topics):
+                return None
+            alphabet = self._distinct_letters(alphabet, constraints, letter_sets)
         # A token without a transition of its own behaves like the fresh token, which is first in the alphabet.
         always = {alphabet[0], *(token for token in alphabet if token.startswith("$"))}
         rank = {token: number for number, token in enumerate(alphabet)}
@@ -250,6 +256,32 @@ class TopicSets:
                     raise TooLarge
                 waiting.append((after, (*topic, token)))
         return None
+
+    def _has_disjoint_pair(self, topics: Constrained) -> bool:
+        """Return whether the first and the last `inside` constraint alone show that a set is empty.
+
+        A regular expression has many states, so this saves a search of its product with all the other constraints.
+        """
+        pair = Constrained((*topics.inside[:1], *topics.inside[-1:]), ())
+        if len(topics.inside) < 2 or pair == topics:
+            return False
+        try:
+            return self.example(pair) is None
+        except TooLarge:
+            return False  # The other constraints may make the search smaller.
+
+    def _distinct_letters(
+        self, alphabet: list[str], constraints: tuple[Constraint, ...], letter_sets: set[str]
+    ) -> list[str]:
+        """Keep only the first of the letters that no filter names, and that the regular expressions treat alike."""
+        named = {"$", self.language.separator}
+        for constraint in constraints:
+            named.update(_named(constraint.pattern), constraint.strip)
+        first_of: dict[str | tuple[bool, ...], str] = {}
+        for token in alphabet:
+            is_unique = token in named or len(token) != 1
+            first_of.setdefault(token if is_unique else tuple(token in letters for letters in letter_sets), token)
+        return [*first_of.values()]
 
     def _holds(self, automata: list[_Automaton], inside: int, state: _State) -> bool:
         """Return whether a topic that ends in `state` is in the set."""
