@@ -141,6 +141,13 @@ def delivers(setup: Setup, *, exempts_disconnected: bool = False) -> bool:
     return True
 
 
+def is_cut_off(setup: Setup) -> bool:
+    """Return whether the scenario leaves no chain of links from some publisher to some subscriber."""
+    links = [link._replace(filter="#") for link in setup.links if link != setup.cut]
+    routes = product(_hops(setup, setup.publishers), _hops(setup, setup.subscribers))
+    return any(reader.broker not in dict(copies(links, writer.broker, "a")) for writer, reader in routes)
+
+
 def exposed(setup: Setup) -> Iterator[Hop]:
     """Yield the hops in ``never`` that may get a copy, in normal operation and after the takeover."""
     writers, spies = _hops(setup, setup.publishers), _hops(setup, setup.never)

@@ -78,6 +78,8 @@ def compare(check: Check, seeds: Sequence[int], engine: str) -> Counter[State]:
             seed
         )
         unproved = State.DEPENDS_ON_GAP if any(client_oracle.exposed(setup)) else State.HOLDS
+        if unproved is State.HOLDS and client_oracle.is_cut_off(setup):
+            unproved = State.DOUBTED
         if any(finding.code == "MOM503" for finding in report.findings):
             unproved = State.DOUBTED  # The scenario leaves no route.
         assert result.state is (State.FAILS if violated else unproved), seed
