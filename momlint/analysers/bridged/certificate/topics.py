@@ -112,7 +112,10 @@ class TopicAlgebra:
         """Return whether any sequence of tokens meets all the conditions, by a breadth-first search."""
         tokens = {*_OTHER_TOKENS, *(item.token for condition in conditions for item in condition.pattern.items)}
         if self._language.glued:
-            tokens.update(string.printable)
+            tokens.add(self._language.separator)
+            # Only a regular expression distinguishes letters that no item names.
+            if any(item.moves for condition in conditions for item in condition.pattern.items):
+                tokens.update(string.printable)
         seen, pending = {conditions}, [conditions]
         for current in pending:
             if all(condition.pattern.accepts(condition.places) == condition.matches for condition in current):
