@@ -40,7 +40,9 @@ def compose(mosquittos, nats=()):
 
 
 def located(report):
-    return {(finding.code, finding.file, finding.span.start.line) for finding in report.findings}
+    """A finding is shown at its repair, which depends on the requirements. Its stable location does not."""
+    places = ((finding.code, *finding.stable_location) for finding in report.findings)
+    return {(code, file, span.start.line) for code, file, span in places}
 
 
 def errors(report):
