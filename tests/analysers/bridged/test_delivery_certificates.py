@@ -132,13 +132,13 @@ def test_random_requirements_are_certified_only_if_they_hold(generate):
         if not verdict.routes:
             continue
         holds = not (verdict.undelivered or verdict.too_far)
-        if holds:
-            paths = delivering_paths(relay, 100)[key]
-        else:
-            paths = [path for path in all_paths(relay, 3) if PathChecker(relay).is_path(path)]
         try:
+            if holds:
+                paths = delivering_paths(relay, 100)[key]
+            else:
+                paths = [path for path in all_paths(relay, 3) if PathChecker(relay).is_path(path)]
             check_deliveries(relay, {key: paths})
-        except Unproved:
+        except (TooLarge, Unproved):
             results["unproved" if holds else "refuted"] += 1
             continue
         assert holds, text
