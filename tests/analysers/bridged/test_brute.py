@@ -28,6 +28,7 @@ BLOCKS = (130, 6)
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", GENERATORS)
 @pytest.mark.exhaustive(7)
+@pytest.mark.usefixtures("bounded_search")
 def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> None:
     rng = random.Random(f"relay {block}")
     seen: set[str] = set()
@@ -41,9 +42,8 @@ def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> 
                 found = list(classes.of(origin))
             except TooLarge:
                 # A loop that strips a prefix on every pass can create unlimited classes (MOM901).
-                # Each further origin could take a minute to reach the same limit.
                 too_large.add(text)
-                break
+                continue
             samples = {topic_class.example for topic_class in found}
             samples |= {relay.language.tokens(random_topic(rng, relay.language.syntax, dollars=True)) for _ in range(4)}
             for topic in sorted(samples):

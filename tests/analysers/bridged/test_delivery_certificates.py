@@ -120,6 +120,7 @@ def all_paths(relay, longest):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", brute.GENERATORS)
+@pytest.mark.usefixtures("bounded_search")
 def test_random_requirements_are_certified_only_if_they_hold(generate):
     results = Counter()
     for seed in range(4_000 if ALL else 50):

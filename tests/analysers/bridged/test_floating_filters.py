@@ -82,6 +82,7 @@ def faults_of(outcomes: Outcomes) -> list[object]:
 
 
 @pytest.mark.parametrize("generate", brute.GENERATORS)
+@pytest.mark.usefixtures("bounded_search")
 def test_merged_classes_have_the_faults_of_all_combinations(
     generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
