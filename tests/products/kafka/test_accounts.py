@@ -109,6 +109,7 @@ def test_a_denial_of_describe_stops_a_reader(kind, name):
     write({"app.yaml": client(USERNAME="tracker", TOPIC="parcels", GROUP_ID="tracker")})
     (finding,) = check(select=REFUSED).findings
     assert finding.help.startswith(f"correct the name, or narrow the ACL that denies access to the {kind} `{name}`")
+    assert (hops()["app"].readable is None) == (kind == "topic")
 
 
 def authorises(entries, kind, name, operation, address):
@@ -146,6 +147,7 @@ def test_random_grants_agree_with_the_oracle():
         hop = judged[name]
         assert len(hop.names) == len(names) + 1
         has_host = any(entry["host"] != "*" for entry in entries)
+        denies_describe = any(entry["type"] == "deny" and "Describe" in entry["operations"] for entry in entries)
         for use in hop.names:
             rights = [("Read", use.may_read, hop.readable), ("Write", use.may_write, hop.writable)]
             if use.kind != "topic":
@@ -153,7 +155,7 @@ def test_random_grants_agree_with_the_oracle():
             for operation, answer, filters in rights:
                 expected = {authorises(entries, use.kind, use.name, operation, host) for host in ("10.0.0.1", "::1")}
                 assert {answer} == expected or (answer is None and has_host), (entries, use)
-                assert filters is not None or has_host or use.kind == "group"
+                assert filters is not None or has_host or denies_describe or use.kind == "group"
                 if filters is not None:
                     denies = next((denies for pattern, denies in filters if fnmatchcase(use.name, pattern)), True)
                     assert {not denies} == expected, (entries, use)

@@ -14,7 +14,7 @@ from momlint.network.protocols import Syntax, translated
 from momlint.network.rights import Grant, Login, RequiredRight
 from momlint.products.kafka.access.users import KafkaPrincipal, KafkaPrincipals
 from momlint.products.kafka.membership import is_server
-from momlint.products.kafka.model.acls import ILLEGAL_IN_TOPICS, READ, WRITE, grants_of, is_unknown, need_of
+from momlint.products.kafka.model.acls import ALL, ILLEGAL_IN_TOPICS, READ, WRITE, grants_of, is_unknown, need_of
 from momlint.products.kafka.model.servers import ANONYMOUS, KafkaServer
 from momlint.source.clients import ClientGrant, Direction, Filters, NameKind
 
@@ -130,7 +130,13 @@ class _Cluster:
                     yield ClientGrant(kind, direction, acl.glob, acl.location, not acl.allows)
 
     def _filters(self, user: KafkaPrincipal, operation: str) -> Filters | None:
-        grants = grants_of((*user.acls, *self._users.shared), "topic", operation)
+        acls = (*user.acls, *self._users.shared)
+        # A denial of `Describe` stops ordinary clients, but does not prove that the user can never read a topic.
+        if any(
+            acl.kind == "topic" and acl.includes(operation) and not acl.operations & {operation, ALL} for acl in acls
+        ):
+            return None
+        grants = grants_of(acls, "topic", operation)
         filters = tuple((grant.pattern, not grant.allows) for grant in grants if grant.pattern is not None)
         return filters if len(filters) == len(grants) else None
 
