@@ -152,7 +152,7 @@ def _problem(hop: ClientHop, name: ClientName, meant: str, location: Location) -
         code="MOM808",
         span=span,
         message=phrase("client-near-miss", client=hop.client, kind=name.kind, name=name.name, meant=meant),
-        help="use the same name on both sides",
+        help=f"use `{meant}` here, or correct the name on the other side",
         related=(Related(*location, f"`{meant}` is named here"),),
         file=file,
         label="probably misspelt",

@@ -253,3 +253,4 @@ def test_a_near_miss_between_mqtt_and_nats_uses_the_readers_separator(written, r
     checked = check_compose(tmp_path, NATS, clients)
     assert [name.near_miss for name in checked.hops["reader"].names] == [meant]
     assert checked.count("MOM808", "reader") == bool(meant)
+    assert all(f"use `{meant}` here" in finding.help for finding in checked.findings if finding.code == "MOM808")
