@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -50,7 +50,18 @@ def placed_ends(requirement: Requirement, model: FailureModel) -> PlacedEnds:
     spread = requirement._replace(
         publishers=tuple(publishers), subscribers=tuple(subscribers), readers=tuple(readers), writers=tuple(writers)
     )
-    return PlacedEnds(spread, publishers, present, readers, writers)
+    return PlacedEnds(spread, publishers, _last_present(subscribers, present, model), readers, writers)
+
+
+def _last_present(subscribers: list[Subscriber], present: list[Condition], model: FailureModel) -> list[Condition]:
+    """Return when each subscriber is the last one at its destination. `Requirement.moved` keeps only that one."""
+    is_taken: dict[Hashable, Condition] = {}
+    conditions = []
+    for subscriber, is_there in zip(reversed(subscribers), reversed(present), strict=True):
+        has_later = is_taken.get(subscriber.destination, NEVER)
+        conditions.append(model.conditions.every((is_there, negated(has_later))))
+        is_taken[subscriber.destination] = model.conditions.some((has_later, is_there))
+    return conditions[::-1]
 
 
 def _positions(client: ClientEnd, role: Role, model: FailureModel) -> Iterator[tuple[ClientEnd, Condition]]:

@@ -35,6 +35,11 @@ class Subscriber(NamedTuple):
         return self.queue is None and self.client is None
 
     @property
+    def destination(self) -> tuple[int, str | None, ClientEnd | None]:
+        """Return the broker, the queue's name and the client. A takeover can give several entries one destination."""
+        return self.broker, None if self.queue is None else self.queue.name, self.client
+
+    @property
     def reader(self) -> ClientEnd | None:
         """Return the client if known rights limit the topics that it gets here. The link to an end node has them."""
         client = self.client
@@ -132,7 +137,7 @@ class Requirement(NamedTuple):
         publishers = [moves.publishers.get(broker, broker) for broker in self.publishers if broker not in of_writers]
         publishers += (writer.broker for writer in writers)
         subscribers = (subscriber.moved(moves.subscribers) for subscriber in self.subscribers)
-        unique = {(end.broker, end.queue and end.queue.name, end.client): end for end in subscribers if end is not None}
+        unique = {end.destination: end for end in subscribers if end is not None}
         return self._replace(
             publishers=tuple(dict.fromkeys(broker for broker in publishers if broker is not None)),
             subscribers=tuple(unique.values()),

@@ -153,3 +153,16 @@ def test_the_certificate_of_many_failures_is_accepted(tmp_path: Path, monkeypatc
     monkeypatch.chdir(chain(tmp_path, 2, size=6).parent)
     assert run("check", "--certificate", "proof", "topology.yaml")[0] == 0
     assert run("verify", "proof")[0] == 0
+
+
+@pytest.mark.parametrize("subscribers", ["hub, standby", "standby, hub"])
+def test_a_subscriber_can_move_to_a_broker_that_already_misses_the_topic(subscribers: str, tmp_path: Path) -> None:
+    file = tmp_path / "topology.yaml"
+    file.write_text(
+        "momlint: 1\nrouting: {protocol: relay}\nbrokers: [edge, hub, standby]\n"
+        "links: [{from: edge, to: hub, topics: [orders]}]\n"
+        f"topics: {{orders: {{publishers: [edge], subscribers: [{subscribers}], max_hops: 1}}}}\n"
+        "failures: {takeover: {hub: [standby]}, tolerate: {brokers: 1}}\n"
+    )
+    assert "MOM803" in dict(cuts(file))
+    assert findings(file, None) == findings(file, "graph")
