@@ -21,6 +21,8 @@ PLACEHOLDER = re.compile(
     r"|<(?P<angled>[A-Za-z][\w -]{1,80})>"
     r"|(?:#\{|%\(|\[\[ )(?P<token>[A-Za-z_.][\w.-]{0,80})(?:\}#|\)[sd]| \]\])"
 )
+#: The length of the longest name in a ``${NAME}`` that `PLACEHOLDER` matches.
+MAX_NAME_LENGTH = 200
 #: Every placeholder and every template tag contains one of these. Most text has none, and this search is much faster.
 MAY_BE_TEMPLATE = re.compile(r"[${<%@\[]|__").search
 

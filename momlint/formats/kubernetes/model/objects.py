@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import binascii
 import re
+import zlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -16,6 +17,7 @@ from momlint.findings import Problem
 from momlint.formats.kubernetes.model.credentials import mark_secret
 from momlint.formats.packaging import Operator
 from momlint.source.generated import MAX_CHARACTERS
+from momlint.source.template_variables import MAX_NAME_LENGTH
 from momlint.source.values import InterpolationEdit, Invalid, Scalar, Table, table_of, walk
 
 #: The longest string that variables may expand to. A ConfigMap holds about as much.
@@ -143,8 +145,11 @@ def tables(table: Table, key: str) -> list[Table]:
 
 
 def unknown(at: Scalar, name: str) -> Scalar:
-    """Return the placeholder for a value that the repository does not have."""
-    return at.with_value("${" + "".join(sign if sign.isalnum() else "_" for sign in name) + "}")
+    """Return the placeholder for a value that the repository does not have. A checksum shortens a long name."""
+    variable = "".join(sign if sign.isalnum() else "_" for sign in name)
+    if len(variable) > MAX_NAME_LENGTH:
+        variable = f"{variable[:40]}_{zlib.crc32(variable.encode()):08x}"
+    return at.with_value(f"${{{variable}}}")
 
 
 def any_of(placeholders: Iterable[str]) -> str:
