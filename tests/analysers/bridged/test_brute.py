@@ -51,6 +51,8 @@ def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> 
                     continue  # no filter mentions $ topics, so they have no class
                 # The classes form a partition, so every topic belongs to exactly one.
                 (matching,) = [topic_class for topic_class in found if holds(classes, topic_class, topic)]
+                if topic[-1] == "" and "syntax: nats" in text:
+                    continue  # a NATS subject has no empty level, so it is undefined whether `>` matches one
                 expected = published(text, relay.names[origin], relay.language.text(topic))
                 if expected.many:
                     continue
