@@ -11,16 +11,24 @@ _ARGUMENT = r"""((?:"[^"\n]*+"|'[^'\n]*+'|[^\s"'`;]++)(?:"[^"\s,]++"|'[^'\s,]++'
 _NEXT = r"""(?:["']?,[ \t]*+|[ \t]++)"""
 #: The value of a one-letter flag may follow it directly.
 _VALUE = rf"{_NEXT}?{_ARGUMENT}"
-#: The arguments between a program's name and a flag, within one command. A backslash continues the line.
-_COMMAND = r"(?:[^\n|;&]|(?<=\\)\n){0,400}?"
+
+
+def _command(program: str) -> str:
+    """Return the pattern of a program's name and its arguments up to a flag. A backslash continues the line.
+
+    The pattern gives up where the name occurs again, because the next match covers the rest.
+    """
+    return rf"{program}(?:(?!{program})[^\n|;&]|(?<=\\)\n){{0,400}}?"
+
+
 #: Pairs of a literal that the text must contain and a pattern whose first group is the password.
 PASSWORD_COMMANDS = (
     ("rabbitmqctl", rf"\b(?:add_user|change_password|authenticate_user)[ \t]++\S{{1,200}}+[ \t]++{_ARGUMENT}"),
     ("mosquitto_passwd", rf"mosquitto_passwd(?: ++-\w++){{1,4}}+(?: ++[^\s;&|]{{1,200}}+){{2}} ++{_ARGUMENT}"),
-    ("mosquitto_", rf"""mosquitto_(?:pub|sub|rr|ctrl){_COMMAND}[\s"']-P{_VALUE}"""),
-    ("rabbitmqadmin", rf"""rabbitmqadmin{_COMMAND}[\s"']-p{_VALUE}"""),
-    ("curl", rf"""curl{_COMMAND}[\s"']-[fsSkLvigGnNq#0-6]{{0,8}}[uU]{_VALUE}"""),
-    ("curl", rf"curl{_COMMAND}--(?:user|proxy-user|oauth2-bearer)(?:=|{_NEXT}){_ARGUMENT}"),
+    ("mosquitto_", rf"""{_command("mosquitto_(?:pub|sub|rr|ctrl)")}[\s"']-P{_VALUE}"""),
+    ("rabbitmqadmin", rf"""{_command("rabbitmqadmin")}[\s"']-p{_VALUE}"""),
+    ("curl", rf"""{_command("curl")}[\s"']-[fsSkLvigGnNq#0-6]{{0,8}}[uU]{_VALUE}"""),
+    ("curl", rf"{_command('curl')}--(?:user|proxy-user|oauth2-bearer)(?:=|{_NEXT}){_ARGUMENT}"),
     ("sshpass", rf"sshpass ++-p *+{_ARGUMENT}"),
 )
 #: The `nats` command and its options, also as the items of a YAML list.

@@ -139,6 +139,8 @@ def test_placeholders_restore_the_original_text() -> None:
         "token:\n",
         '"token ',
         "curl ",
+        "mosquitto_pub ",
+        "rabbitmqadmin ",
         "eyJ",
         "nats ",
         "https://a/${",
