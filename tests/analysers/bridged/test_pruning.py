@@ -146,7 +146,10 @@ def test_a_skipped_scenario_or_move_has_no_new_fault(monkeypatch: pytest.MonkeyP
         for scenario in colours_of(relay):
             if not failovers.may_add_faults(scenario):
                 skipped["scenarios"] += any(scenario.changed.values())
-                assert faulty_connections(scenario.relay) <= faults, number
+                if added := faulty_connections(scenario.relay) - faults:
+                    # A loop of normal operation conceals duplicates, which show when a link of the loop is gone.
+                    assert looping_connections(outcomes), number
+                    assert added <= faulty_connections(rewired(relay, dict.fromkeys(scenario.changed))), number
         suspects = [*failover.suspect_moves(relay)]
         for move in (move for move in failover.moves_of(relay) if move not in suspects):
             after = Outcomes(rewired(relay, move), "graph")
