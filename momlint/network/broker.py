@@ -17,7 +17,7 @@ from momlint.network.rights import Login
 from momlint.network.users import UserList
 from momlint.source.choices import SeparateReplicas
 from momlint.source.decoding import Text
-from momlint.source.gaps import is_unread
+from momlint.source.gaps import Effect, has_effect, is_unread
 from momlint.source.origin import Origin
 from momlint.source.stores import PlacedPods
 
@@ -76,7 +76,10 @@ class BrokerView:
     @property
     def is_fully_read(self) -> bool:
         """Return whether no unread input can add settings to the broker."""
-        return not any(problem.code in ("MOM101", "MOM813") or is_unread(problem) for problem in self.problems)
+        return not any(
+            problem.code in ("MOM101", "MOM813") or (is_unread(problem) and not has_effect(problem, Effect.COUNT))
+            for problem in self.problems
+        )
 
     def file_of(self, at: At) -> str:
         """Return the name of the file that contains a location."""

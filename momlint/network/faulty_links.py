@@ -165,6 +165,16 @@ class FaultyLinks:
             ends[link_id] = remote, [node for node in reachable if node not in stopped]
         return ends
 
+    def affected_by(self, problems: Iterable[Problem]) -> set[str]:
+        """Return the ids of the links that these problems stop, or force to another address than their first."""
+        parts = {part for problem in problems for part in self.parts_of(problem)}
+        affected = set()
+        for link_id, (remote, reachable) in self.remaining(parts).items():
+            addresses = self.links[link_id].route.remote.addresses
+            if remote not in reachable or (addresses and LinkPart(link_id, addresses[0]) in parts):
+                affected.add(link_id)
+        return affected
+
     def _add_links_of_brokers(
         self, faulty: dict[str, set[Address | None]], parts: Collection[Part], stopped: Collection[str]
     ) -> None:

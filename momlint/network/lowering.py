@@ -151,6 +151,12 @@ class Lowered(NamedTuple):
 
         return link_traits(self.network)
 
+    def links_affected_by(self, problems: Sequence[Problem]) -> set[str]:
+        """Return the ids of the links that these problems stop, or force to another address than their first."""
+        from momlint.network.faulty_links import FaultyLinks
+
+        return FaultyLinks(self.network).affected_by(problems)
+
 
 def lower(network: Network, *, in_manifest: bool) -> Lowered:
     """Build one document for each text of each broker. `in_manifest` means that a manifest declares the brokers."""

@@ -192,6 +192,9 @@ class LoweredConfiguration(Protocol):
     def link_traits(self) -> dict[str, LinkTraits]:
         """Return the traits of each link, by link id."""
 
+    def links_affected_by(self, problems: Sequence[Problem]) -> set[str]:
+        """Return the ids of the links that these problems stop, or force to another address than their first."""
+
 
 #: Reports a file that cannot be used, with the place that names it, a message and a help line.
 Reject: TypeAlias = Callable[[Place, str, str], None]

@@ -48,9 +48,10 @@ def random_fleet(rng: random.Random) -> tuple[list[str], Fleet]:
 
 def config_files(names: list[str], fleet: Fleet) -> dict[str, str]:
     """Return the configuration file of each broker."""
-    files = dict.fromkeys(names, "listener 1883\n")
+    files = dict.fromkeys(names, "listener 1883\nlistener 8883\ncertfile server.pem\nkeyfile server.key\n")
     for name, bridge in fleet.items():
-        text = f"connection {name.partition('.')[2]}\naddress {' '.join(bridge.addresses)}\n"
+        addresses = " ".join(f"{host}:8883" if bridge.tls else host for host in bridge.addresses)
+        text = f"connection {name.partition('.')[2]}\naddress {addresses}\n"
         text += "bridge_cafile ca.pem\n" * bridge.tls + "cleansession true\n" * (not bridge.persistent)
         for pattern in dict(bridge.lines):
             ways = [way for other, way in bridge.lines if other == pattern]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import re
 from itertools import product
+from pathlib import Path
 
 import pytest
 import yaml
@@ -91,6 +92,36 @@ links: [{id: one, between: [a, b], connection: one}, {id: two, between: [a, b], 
 """
     (help_,) = helps(lint_bytes(text.encode(), "t.yaml", Options()), "MOM801")
     assert help_.startswith("no safe fix was found")
+
+
+def write_parallel_bridges(folder: Path, bridges: dict[str, str]) -> list[str]:
+    """Write the brokers `a` and `b`, each with a bridge for all topics that has the given settings."""
+    for name, settings in bridges.items():
+        text = f"listener 1883\nallow_anonymous true\nconnection bridge\n{settings}\ntopic # both 1\n"
+        (folder / f"{name}.conf").write_text(text)
+    return [str(folder / f"{name}.conf") for name in bridges]
+
+
+@pytest.mark.parametrize(("faulty", "sound"), ["ab", "ba"])
+def test_help_removes_the_bridge_that_cannot_connect(tmp_path: Path, faulty: str, sound: str) -> None:
+    files = write_parallel_bridges(tmp_path, {faulty: f"address {sound}:1884", sound: f"address {faulty}"})
+    report = lint_files(sorted(files), Options())
+    assert len(helps(report, "MOM808")) == 1
+    (help_,) = helps(report, "MOM801")
+    assert help_.startswith(f"remove the connection `{faulty}.bridge`;")
+
+
+@pytest.mark.parametrize("addresses", ["b", "b spare.example"])
+@pytest.mark.parametrize("overlap", ["", "\ntopic x/y both 1"])
+def test_help_does_not_rely_on_a_bridge_that_cannot_connect(tmp_path: Path, addresses: str, overlap: str) -> None:
+    files = write_parallel_bridges(
+        tmp_path, {"a": f"address {addresses}\nbridge_cafile ca.pem", "b": f"address a{overlap}"}
+    )
+    report = lint_files(files, Options())
+    assert len(helps(report, "MOM808")) == 1
+    (help_,) = helps(report, "MOM801")
+    assert help_.startswith("no safe fix was found")
+    assert overlap or "would lose their only path without MOM808" in help_
 
 
 def follow_help(text: str, help_: str) -> str:

@@ -7,6 +7,7 @@ deliveries, the most standby addresses gained, and the finding's anchor (see `mo
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -19,9 +20,10 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.classes import Passed, TopicClass
 from momlint.analysers.bridged.search.graph import Guards
+from momlint.analysers.catalogue import rule_name
 from momlint.base.clock import with_timer_paused
-from momlint.base.phrasing import counted, joined
-from momlint.findings import Draft, RelatedDraft, Repair
+from momlint.base.phrasing import counted, joined, reason_of
+from momlint.findings import Draft, Problem, RelatedDraft, Repair, Severity
 
 if TYPE_CHECKING:
     from momlint.topology.load import LoadedTopology
@@ -74,7 +76,7 @@ class Adviser:
         complete = all(
             problem.code not in ("MOM101", "MOM102", "MOM815", "MOM816") for problem in self._loaded.problems
         )
-        return Safety(self._outcomes, self._edits, complete=complete)
+        return Safety(self._outcomes, self._edits, complete=complete, faulty_links=_faulty_links(self._loaded))
 
     def advise(self, draft: Draft, fault: ForwardingFault) -> Draft:
         """Return the finding with a safe repair or, if none is found, with the possible edits and their drawbacks.
@@ -159,6 +161,18 @@ class Adviser:
             label=f"`{relay.names[arc.tail]}` forwards them to `{relay.names[arc.head]}`",
             related=(*related, RelatedDraft(draft.place, draft.label)),
         )
+
+
+def _faulty_links(loaded: LoadedTopology) -> dict[str, set[str]]:
+    """Return the ids of the links that may not deliver, by the code of the rule that says so."""
+    if loaded.configuration is None:
+        return {}
+    by_code: dict[str, list[Problem]] = defaultdict(list)
+    for problem in loaded.problems:
+        meaning = rule_name(problem.code).load().meaning(reason_of(problem.message))
+        if meaning.link is not None and problem.severity is not Severity.NOTE:
+            by_code[problem.code].append(problem)
+    return {code: loaded.configuration.links_affected_by(problems) for code, problems in by_code.items()}
 
 
 def _changes(edit: LinkEdit, step: Passed) -> bool:

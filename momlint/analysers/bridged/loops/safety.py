@@ -6,7 +6,7 @@ edit is safe if each delivery still has a path, and a path with the same guarant
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
@@ -39,14 +39,20 @@ class Edited(NamedTuple):
 
 
 class Safety:
-    """Evaluates edits. Methods raise `TooLarge` once they have searched `budget` message states."""
+    """Evaluates edits. Methods raise `TooLarge` once they have searched `budget` message states.
 
-    def __init__(self, outcomes: Outcomes, edits: LinkEdits, *, complete: bool) -> None:
+    `faulty_links` holds the ids of the links that may not deliver, by rule code. No traffic may move to such a link.
+    """
+
+    def __init__(
+        self, outcomes: Outcomes, edits: LinkEdits, *, complete: bool, faulty_links: Mapping[str, set[str]]
+    ) -> None:
         self.budget = 0
         self._outcomes = outcomes
         self._relay = relay = outcomes.relay
         self._edits = edits
         self._complete = complete
+        self._faulty_links = faulty_links
         # A fleet has many filters but few distinct sets of guarantees, so equal sets are shared.
         distinct: dict[frozenset[str], frozenset[str]] = {}
         guarantees = {key: distinct.setdefault(value, value) for key, value in self._list_guarantees()}
@@ -74,7 +80,11 @@ class Safety:
         relay = self._relay
         for number, (arc, traits) in enumerate(zip(relay.arcs, self._edits.traits, strict=True)):
             shared = set() if traits and traits.unmodelled else {_MODELLED}
-            for _, standby in relay.topology.links[arc.link].alternatives:
+            link = relay.topology.links[arc.link]
+            for code, link_ids in self._faulty_links.items():
+                if link.id not in link_ids:
+                    shared.add(f"their only path without {code}")
+            for _, standby in link.alternatives:
                 shared.update(f"{STANDBY} broker `{relay.names[broker]}`" for broker in standby)
             for index, entry in enumerate(arc.entries):
                 if not entry.deny:
