@@ -84,7 +84,6 @@ def test_a_baseline_entry_applies_at_the_anchor() -> None:
     ("weak", "strong"),
     [
         ("topic # both 1", "topic # both 2"),
-        ("topic # both", "topic # both\nbridge_cafile ca.pem"),
         ("topic # both\ncleansession true", "topic # both"),
         ("topic # both\nstart_type once", "topic # both"),
     ],
@@ -95,9 +94,19 @@ def test_the_weaker_bridge_is_removed(weak: str, strong: str, run: Run) -> None:
     assert changed(files) == {"north.conf": LISTENER}
 
 
+def test_the_bridge_without_tls_is_removed(run: Run) -> None:
+    tls_listener = LISTENER + "certfile server.pem\nkeyfile server.key\n"
+    north = tls_listener + bridge("south", "topic # both")
+    south = LISTENER + bridge("north", "topic # both", "bridge_cafile ca.pem")
+    files = write({"north.conf": north, "south.conf": south})
+    run("fix", ".")
+    assert changed(files) == {"north.conf": tls_listener}
+
+
 @pytest.mark.parametrize(
     ("north", "south", "reason"),
     [
+        ("topic # both", "topic # both\nbridge_cafile ca.pem", "their only path without MOM808"),
         ("topic # both 2", "topic # both 0\nbridge_cafile ca.pem", "would lose TLS"),
         ("topic a/# both", "topic a/# both\ntopic ${EXTRA}/# out", "placeholder `EXTRA`"),
         ("topic a/# both", "topic ${SITE:-a}/# both", "placeholder `SITE`"),
