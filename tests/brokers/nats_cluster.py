@@ -133,15 +133,19 @@ class Servers:
         """Create a stream, and wait until all its copies are current."""
         reply = await self.ask_until(f"$JS.API.STREAM.CREATE.{config['name']}", config)
         assert "error" not in reply, reply
-        state = await self.ask_until(f"$JS.API.STREAM.INFO.{config['name']}", is_final=_is_current)
+        await self.wait_until_current(config["name"])
+
+    async def wait_until_current(self, stream: str) -> None:
+        """Wait until every copy of a stream has all its messages."""
+        state = await self.ask_until(f"$JS.API.STREAM.INFO.{stream}", is_final=_is_current)
         assert _is_current(state), state
 
 
 def _is_current(state: dict) -> bool:
     """Return whether the reply to ``STREAM.INFO`` shows a leader, and only replicas that have caught up."""
     cluster = state.get("cluster", {"leader": "the only server"})
-    replicas = cluster.get("replicas", ())
-    return "error" not in state and bool(cluster.get("leader")) and all(replica["current"] for replica in replicas)
+    have_caught_up = all(replica["current"] and not replica.get("lag") for replica in cluster.get("replicas", ()))
+    return "error" not in state and bool(cluster.get("leader")) and have_caught_up
 
 
 async def _ignore(_error: Exception) -> None:

@@ -116,6 +116,8 @@ def restart(folder, tags, *, has_volumes=True, keeps_names=True):
         expected[name] = is_proved(files, name, {"tolerate": {"restarts": 1}}, folder, code="MOM836", durable=True)
 
     async def recreate():
+        # This meets the assumption `copies-caught-up`. Without it, an empty `n1` can elect a leader that lags.
+        await together(map(servers.wait_until_current, expected))
         await servers.kill("n1")
         if not has_volumes:
             servers.erase("n1")

@@ -49,6 +49,19 @@ def under_new_host_name(cluster: Cluster, store: Store) -> Durability:
 CAVEATS: Final = {"orderly-restart": after_crash, "same-client-id": under_new_host_name}
 
 
+def restart_assumptions(cluster: Cluster, store: Store) -> tuple[str, ...]:
+    """Return the conditions under which a store survives a restart, apart from `CAVEATS`.
+
+    Two majorities of an odd number of copies can share a single member. If that member restarts empty, it can elect a
+    leader that lacks an acknowledged message.
+    """
+    has_odd_copies = store.copies is not None and store.copies % 2 == 1
+    may_elect_lagging_copy = store.is_majority and has_odd_copies and _has_other_copy(cluster, store)
+    if may_elect_lagging_copy and not store.holds_nothing and _alone(cluster, store).state != "kept":
+        return (*cluster.assumes, "copies-caught-up")
+    return cluster.assumes
+
+
 def _has_other_copy(cluster: Cluster, store: Store) -> bool:
     if store.copies is None or store.copies < 2 or store.medium == "erased":
         return False

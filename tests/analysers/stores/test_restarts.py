@@ -116,6 +116,18 @@ def test_another_copy_saves_a_stream_in_memory(replicas, lost):
     assert losses(check()) == lost
 
 
+@pytest.mark.parametrize(
+    ("replicas", "storage", "is_assumed"), [(3, "memory", True), (2, "memory", False), (3, "file", False)]
+)
+@pytest.mark.slow
+def test_an_empty_member_needs_copies_that_have_caught_up(replicas, storage, is_assumed):
+    entry = '"orders.>": {publishers: [n1], subscribers: [{broker: n1, queue: ORDERS}], durable: true}'
+    write(jetstream_cluster(replicas, storage) | requiring(entry, "{restarts: 1}"))
+    report = check()
+    assert report.verdict.status == "proved"
+    assert ("copies-caught-up" in dict(report.verdict.assumptions)) == is_assumed
+
+
 def test_restarts_without_a_durable_requirement_are_an_error():
     write(mosquitto_fleet({"boat": KEEPING + bridge("shore"), "shore": KEEPING}))
     write({"topology.yaml": LOG["topology.yaml"].replace(", durable: true", "")})

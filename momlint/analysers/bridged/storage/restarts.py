@@ -20,7 +20,7 @@ from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.analysers.bridged.storage.durability import MAX_FINDINGS, Hazard, Risk, find_risks, outages_of
 from momlint.analysers.ledger import Ledger
-from momlint.analysers.stores.restarts import CAVEATS, after_restart
+from momlint.analysers.stores.restarts import CAVEATS, after_restart, restart_assumptions
 from momlint.base.phrasing import phrase
 from momlint.base.records import NamedTuple
 from momlint.findings import Draft, Place, RelatedDraft
@@ -111,9 +111,9 @@ class _Search:
             self._ledger.leave_unchecked("it is unknown whether its messages survive a restart", [key])
 
     def assumed(self) -> set[str]:
-        """Return the conditions of the clusters that have a backlog, or the store of a subscriber."""
-        with_backlogs = (cluster for backlogs in self._backlogs.values() for cluster, _ in backlogs)
-        return self._assumed.union(*(cluster.assumes for cluster in with_backlogs))
+        """Return the conditions under which the backlogs and the stores of the subscribers survive."""
+        backlogs = (backlog for of_link in self._backlogs.values() for backlog in of_link)
+        return self._assumed.union(*(restart_assumptions(cluster, store) for cluster, store in backlogs))
 
     def at_subscribers(self, requirements: Sequence[Requirement], judge: _Judge) -> Iterator[RestartExposure]:
         """Yield the weaknesses of the stores in which messages wait for their subscribers."""
@@ -124,7 +124,7 @@ class _Search:
                     weakness = Weakness(self._relay.names[subscriber.broker], None, _UNDESCRIBED)
                     yield RestartExposure(requirement, weakness, subscriber.place)
                 for cluster, store in stores:
-                    self._assumed.update(cluster.assumes)
+                    self._assumed.update(restart_assumptions(cluster, store))
                     if (durability := judge(cluster, store)).state != "kept":
                         yield RestartExposure(requirement, Weakness(cluster.name, store, durability), subscriber.place)
 
