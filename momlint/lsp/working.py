@@ -9,6 +9,7 @@ from __future__ import annotations
 import _thread
 import queue
 import signal
+import sys
 from collections.abc import Callable
 from concurrent.futures import Future
 from types import FrameType
@@ -20,6 +21,11 @@ T = TypeVar("T")
 
 #: The interval for repeating a cancellation, in seconds. The signal is ignored during imports.
 AGAIN = 0.02
+# Cancellation has a signal of its own. A shared handler could not tell overlapping cancellations from Ctrl-C.
+if sys.platform == "win32":
+    _CANCEL = signal.SIGBREAK
+else:
+    _CANCEL = signal.SIGUSR1
 
 
 class Superseded(BaseException):
@@ -41,8 +47,6 @@ class Worker:
     def __init__(self) -> None:
         self._jobs: queue.SimpleQueue[CancellableJob | None] = queue.SimpleQueue()
         self._current: CancellableJob | None = None
-        # True if the next SIGINT comes from `drop` and not from the keyboard.
-        self._asked = False
 
     def submit(self, action: Callable[[], T]) -> CancellableJob:
         """Queue an action and return its job."""
@@ -54,8 +58,7 @@ class Worker:
         """Cancel a queued or running job. The call may be repeated until the job ends."""
         job.unwanted = True
         if self._current is job:
-            self._asked = True
-            _thread.interrupt_main(signal.SIGINT)
+            _thread.interrupt_main(_CANCEL)
 
     def stop(self) -> None:
         """Cancel the running job and make `run` return."""
@@ -66,12 +69,12 @@ class Worker:
 
     def run(self) -> None:
         """Run jobs until `stop` is called."""
-        before = signal.signal(signal.SIGINT, self._interrupted)
+        before = signal.signal(_CANCEL, self._interrupted)
         try:
             while (job := self._next()) is not None:
                 self._do(job)
         finally:
-            signal.signal(signal.SIGINT, before)
+            signal.signal(_CANCEL, before)
 
     def _next(self) -> CancellableJob | None:
         while True:
@@ -100,9 +103,6 @@ class Worker:
             job.future.set_result(result)
 
     def _interrupted(self, _number: int, frame: FrameType | None) -> None:
-        asked, self._asked = self._asked, False
-        if not asked:
-            raise KeyboardInterrupt
         job = self._current
         if job is not None and job.unwanted and not is_importing(frame):
             raise Superseded

@@ -81,6 +81,14 @@ class Editor:
         await self.client.stop()
         return code
 
+    async def kill(self) -> str:
+        """End a server that does not answer. Return its exit code and its error output."""
+        process = self.client._server
+        if process.returncode is None:
+            process.kill()
+        errors = await process.stderr.read()
+        return f"The server ended with {await process.wait()}:\n{errors.decode()}"
+
     def uri(self, name: str) -> str:
         return (self.folder / name).as_uri()
 
@@ -226,7 +234,11 @@ def run(folder: Path, scenario: Callable[[Editor], Awaitable[None]], **how: Any)
     async def all_of_it() -> None:
         editor = Editor(folder.resolve())
         await editor.start(**how)
-        await scenario(editor)
+        try:
+            await scenario(editor)
+        except TimeoutError as timeout:
+            timeout.add_note(await editor.kill())
+            raise
         assert await editor.stop() == 0
 
     asyncio.run(all_of_it())
