@@ -32,100 +32,103 @@ validation: {invalid_links: true, invalid_link_anchors: true}
 nav:
   - Overview: index.md
   - Tutorial: tutorial.md
-  - Guides:
+  - Topology files:
+      - Build an estate: guides/build-an-estate.md
+      - The language: reference/topology-files.md
+      - Check routes: routed/check-routes.md
+      - Plan recovery tables: routed/plan-recovery-tables.md
+      - Bridged topologies: reference/bridged-topologies.md
+      - Write specifications: guides/write-specifications.md
+      - Edit in the studio: guides/edit-in-the-studio.md
+      - Simulate traffic: routed/simulate-traffic.md
+      - Check event ordering: routed/check-event-ordering.md
+      - Check clients: routed/check-clients.md
+      - Topology keys: reference/topology-keys.md
+  - Deployments:
       - Check a repository: guides/check-a-repository.md
-      - List broker files: guides/list-broker-files.md
       - Check delivery: guides/check-delivery.md
+      - Requirements: reference/requirements.md
+      - List broker files: guides/list-broker-files.md
       - Survive the loss of a hub: guides/survive-the-loss-of-a-hub.md
       - RabbitMQ across Kubernetes clusters: guides/rabbitmq-across-clusters.md
       - Check Kafka: guides/check-kafka.md
       - Review an AWS pull request: guides/review-an-aws-pull-request.md
-      - Fix findings: guides/fix-findings.md
-      - Run momlint in CI: guides/run-in-ci.md
-      - Write specifications: guides/write-specifications.md
-      - Write custom rules: guides/write-custom-rules.md
-      - Set up an editor: guides/set-up-an-editor.md
-      - Draw diagrams: guides/draw-diagrams.md
-      - Edit in the studio: guides/edit-in-the-studio.md
-      - Check large inputs: guides/check-large-inputs.md
-      - Troubleshoot: guides/troubleshoot.md
-  - Formats:
-      - Overview: formats/index.md
-      - Docker Compose: formats/compose.md
-      - Shell scripts: formats/scripts.md
-      - Documents: formats/documents.md
-      - Terraform: formats/terraform.md
-      - CloudFormation: formats/cloudformation.md
-      - Serverless Framework: formats/serverless.md
-      - Amazon ECS: formats/ecs.md
-      - Kubernetes: formats/kubernetes.md
-      - Deployment commands: formats/deployment-commands.md
-      - Helm: formats/helm.md
-      - Kustomize: formats/kustomize.md
-      - RabbitMQ operators: formats/rabbitmq-operators.md
-      - Kafka Connect and Strimzi: formats/kafka-connect.md
-      - Strimzi clusters and Kafka topics: formats/kafka-topics.md
-      - Redpanda Connect: formats/redpanda-connect.md
-      - Artemis properties and operator: formats/artemis-operator.md
-      - NATS chart: formats/nats-chart.md
-      - Bitnami's charts: formats/bitnami-charts.md
-      - Ansible: formats/ansible.md
-      - Templates: formats/templates.md
-      - Applications: formats/applications.md
-      - Volumes and host names: formats/volumes.md
-  - Brokers:
-      - Overview: brokers/index.md
-      - Supported settings: brokers/settings.md
-      - Mosquitto: brokers/mosquitto.md
-      - RSMB: brokers/rsmb.md
-      - VerneMQ: brokers/vernemq.md
-      - EMQX: brokers/emqx.md
-      - NanoMQ: brokers/nanomq.md
-      - NATS: brokers/nats.md
-      - RabbitMQ: brokers/rabbitmq.md
-      - ActiveMQ Classic: brokers/activemq.md
-      - Artemis: brokers/artemis.md
-      - Kafka: brokers/kafka.md
-      - Kafka start and connections: brokers/kafka-start.md
-      - MirrorMaker 2: brokers/mirrormaker.md
-      - Qpid Dispatch and Skupper: brokers/qpid.md
-      - Amazon SNS, SQS and EventBridge: brokers/aws.md
-      - AWS grants: brokers/aws-grants.md
-      - AWS identity: brokers/aws-identity.md
-      - Silent losses on AWS: brokers/aws-losses.md
-  - Routed topologies and models:
-      - Check routes: routed/check-routes.md
-      - Plan recovery tables: routed/plan-recovery-tables.md
-      - Check event ordering: routed/check-event-ordering.md
-      - Check clients: routed/check-clients.md
-      - Simulate traffic: routed/simulate-traffic.md
-  - Reference:
+      - Checks:
+          - Workloads: reference/workloads.md
+          - Refused settings: reference/broker-settings.md
+          - Addresses: reference/addresses.md
+          - Hops: reference/hops.md
+          - Clients: reference/clients.md
+          - Stores: reference/stores.md
+          - Machines, zones and drains: reference/domains.md
+          - Placement rules: reference/placement.md
+          - Restarts: reference/restarts.md
+          - Changes: reference/changes.md
+          - Renames: reference/renames.md
+      - Brokers:
+          - Overview: brokers/index.md
+          - Supported settings: brokers/settings.md
+          - Mosquitto: brokers/mosquitto.md
+          - RSMB: brokers/rsmb.md
+          - VerneMQ: brokers/vernemq.md
+          - EMQX: brokers/emqx.md
+          - NanoMQ: brokers/nanomq.md
+          - NATS: brokers/nats.md
+          - RabbitMQ: brokers/rabbitmq.md
+          - ActiveMQ Classic: brokers/activemq.md
+          - Artemis: brokers/artemis.md
+          - Kafka: brokers/kafka.md
+          - Kafka start and connections: brokers/kafka-start.md
+          - MirrorMaker 2: brokers/mirrormaker.md
+          - Qpid Dispatch and Skupper: brokers/qpid.md
+          - Amazon SNS, SQS and EventBridge: brokers/aws.md
+          - AWS grants: brokers/aws-grants.md
+          - AWS identity: brokers/aws-identity.md
+          - Silent losses on AWS: brokers/aws-losses.md
+      - Formats:
+          - Overview: formats/index.md
+          - Docker Compose: formats/compose.md
+          - Shell scripts: formats/scripts.md
+          - Documents: formats/documents.md
+          - Terraform: formats/terraform.md
+          - CloudFormation: formats/cloudformation.md
+          - Serverless Framework: formats/serverless.md
+          - Amazon ECS: formats/ecs.md
+          - Kubernetes: formats/kubernetes.md
+          - Deployment commands: formats/deployment-commands.md
+          - Helm: formats/helm.md
+          - Kustomize: formats/kustomize.md
+          - RabbitMQ operators: formats/rabbitmq-operators.md
+          - Kafka Connect and Strimzi: formats/kafka-connect.md
+          - Strimzi clusters and Kafka topics: formats/kafka-topics.md
+          - Redpanda Connect: formats/redpanda-connect.md
+          - Artemis properties and operator: formats/artemis-operator.md
+          - NATS chart: formats/nats-chart.md
+          - Bitnami's charts: formats/bitnami-charts.md
+          - Ansible: formats/ansible.md
+          - Templates: formats/templates.md
+          - Applications: formats/applications.md
+          - Volumes and host names: formats/volumes.md
+  - Using momlint:
       - Commands: reference/commands.md
-      - Command options: reference/options.md
       - Settings: reference/settings.md
-      - Reports: reference/reports.md
+      - Run momlint in CI: guides/run-in-ci.md
+      - Fix findings: guides/fix-findings.md
+      - Draw diagrams: guides/draw-diagrams.md
+      - Set up an editor: guides/set-up-an-editor.md
+      - Check large inputs: guides/check-large-inputs.md
+      - Write custom rules: guides/write-custom-rules.md
+      - Python API: python.md
+      - Troubleshoot: guides/troubleshoot.md
+  - Results:
       - Verdicts: reference/verdicts.md
-      - Workloads: reference/workloads.md
-      - Hops: reference/hops.md
-      - Refused settings: reference/broker-settings.md
-      - Clients: reference/clients.md
-      - Addresses: reference/addresses.md
-      - Stores: reference/stores.md
-      - Machines, zones and drains: reference/domains.md
-      - Placement rules: reference/placement.md
-      - Restarts: reference/restarts.md
-      - Changes: reference/changes.md
-      - Renames: reference/renames.md
-      - Topology files: reference/topology-files.md
-      - Topology keys: reference/topology-keys.md
-      - Bridged topologies: reference/bridged-topologies.md
+      - Reports: reference/reports.md
       - Certificates: reference/certificates.md
+      - Rules: rules/
+      - Accuracy: accuracy.md
+      - Speed: speed.md
       - Security: reference/security.md
       - Glossary: reference/glossary.md
-  - Rules: rules/
-  - Python API: python.md
-  - Accuracy: accuracy.md
-  - Speed: speed.md
   - Design:
       - Proofs: design/proofs.md
       - Large bridged estates: design/large-estates.md

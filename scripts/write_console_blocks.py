@@ -5,7 +5,7 @@ Usage: python scripts/write_console_blocks.py [PAGE...]
 A block of several commands is updated only in a walkthrough. A walkthrough is a page with titled code blocks. Each
 titled block is saved as a file, or edits it if it is a `diff`. The commands, which may include `cd` and `git`, run in
 page order. Python blocks run too, and their output goes into the following `text` block. The tests in `tests/docs`
-check that the output is current.
+check that the output is current. A diagram that a walkthrough writes and shows is copied to docs/images.
 
 A page that checks a chart needs helm and kustomize on PATH.
 """
@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -78,6 +79,9 @@ def main() -> None:
             walk = Walk(Path(scratch), text)
             if re.search(r'^```\w+ title="', text, re.MULTILINE):
                 new = STEP.sub(partial(run_step, walk=walk), text)
+                for diagram in walk.folder.glob("*.svg"):
+                    if f"images/{diagram.name})" in text:
+                        shutil.copyfile(diagram, ROOT / "docs" / "images" / diagram.name)
             else:
                 new = BLOCK.sub(partial(with_output, folder=walk.folder), text)
         if new != text:

@@ -60,7 +60,7 @@ _SECTIONS: dict[str, dict[str, Callable[..., None] | typer.Typer]] = {
 }
 
 #: Hidden names of commands and options: those of earlier releases, and ruff's `rule`.
-_ALIASES = {"colour": "scenario", "estate": "topology", "estates-only": "inputs-only", "rule": "explain"}
+_ALIASES = {"estate": "topology", "estates-only": "inputs-only", "rule": "explain"}
 
 
 class _Program(Group):

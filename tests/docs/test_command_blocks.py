@@ -112,3 +112,22 @@ def test_commands_in_sentences_exist(path: Path) -> None:
         except Exception as error:
             if type(error).__name__ == "NoSuchOption" or isinstance(error, AssertionError):
                 raise AssertionError(f"{match[0]}: {error}") from error
+
+
+def commands_and_options(group: Any, prefix: str = "") -> set[str]:
+    """Return the names of the visible commands and options below a command."""
+    names = set()
+    for parameter in group.params:
+        if not parameter.hidden:
+            names.update(option for option in (*parameter.opts, *parameter.secondary_opts) if option.startswith("--"))
+    for word, command in getattr(group, "commands", {}).items():
+        if not command.hidden:
+            names |= {prefix + word, *commands_and_options(command, f"{prefix}{word} ")}
+    return names
+
+
+def test_the_command_page_names_every_command_and_option() -> None:
+    page = (CHECKOUT / "docs" / "reference" / "commands.md").read_text(encoding="utf-8")
+    names = commands_and_options(program())
+    assert {name for name in names if not re.search(rf"(`|`[\w ]+ ){name}[` ]", page)} == set()
+    assert set(re.findall(r"`(--[a-z-]+)", page)) - names == {"--help"}

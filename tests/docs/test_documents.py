@@ -127,13 +127,14 @@ def test_the_docs_and_ci_use_the_same_check_script() -> None:
         "IgnoreEntry",
     ],
 )
-def test_the_language_page_mentions_every_key(part: str) -> None:
+def test_the_language_pages_mention_every_key(part: str) -> None:
     """Look for each key in headings, inline code and examples."""
     from momlint.topology import json_schema
 
     schema = json_schema()
     properties = (schema if part == "TopologyFile" else schema["$defs"][part])["properties"]
-    text = (CHECKOUT / "docs" / "reference" / "topology-files.md").read_text(encoding="utf-8")
+    pages = (CHECKOUT / "docs" / "reference" / page for page in ("topology-files.md", "requirements.md"))
+    text = "".join(page.read_text(encoding="utf-8") for page in pages)
     prose = re.sub(r"``.*?``", "", _BLOCK.sub("", text), flags=re.DOTALL)
     named = {match[1] for match in re.finditer(r"^## ([a-z]+(?:, [a-z]+)*)$", text, re.MULTILINE)}
     named = {word for heading in named for word in heading.split(", ")}

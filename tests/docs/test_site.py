@@ -133,10 +133,6 @@ def test_the_site_has_all_rules_commands_keys_and_decisions(site: Path) -> None:
         assert (site / "rules" / path.name[:6] / "index.html").is_file()
     for path in (CHECKOUT / "docs" / "adr").glob("0*.md"):
         assert (site / "adr" / path.stem / "index.html").is_file()
-    cli = (site / "reference" / "options" / "index.html").read_text("utf-8")
-    for said in ("momlint check", "--stdin-filename", "momlint baseline write", "momlint config show", "--in-place"):
-        assert said in cli
-    assert "auto|graph|smt|nusmv" in cli
     topology = (site / "reference" / "topology-keys" / "index.html").read_text("utf-8")
     for key in ("max_latency_ms", "between", "tolerate", "takeover", "split_horizon"):
         assert f"<code>{key}</code>" in topology

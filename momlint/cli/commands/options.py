@@ -76,6 +76,7 @@ Destination = Annotated[str, typer.Option("--to", metavar="NAME", help="The dest
 Colour = Annotated[
     str | None,
     typer.Option(
+        "--colour",
         "--scenario",
         metavar="NAME",
         help="The failure scenario. Default: no failure if bridged, else the first.",

@@ -36,7 +36,7 @@ _Message = Annotated[
     str | None,
     typer.Option(metavar="FILE", help="Follow the JSON event or message in this file (Amazon SNS, SQS, EventBridge)."),
 ]
-_Topic = Annotated[str | None, typer.Option(metavar="NAME", help="The published topic, for bridged topologies.")]
+_Topic = Annotated[str | None, typer.Option(metavar="NAME", help="The published topic.")]
 
 
 @help_layout("source", "dest", "topic", "fail", "colour", "topology")
@@ -138,7 +138,7 @@ def diff(
     ] = None,
     colour: Annotated[
         str | None,
-        typer.Option("--scenario", metavar="NAME", help="Compare only this failure scenario. Default: all of them."),
+        typer.Option("--colour", "--scenario", metavar="NAME", help="Compare only this failure scenario. Default: all."),
     ] = None,
     strict: Annotated[bool, typer.Option("--strict", help="Exit with 3 if some input could not be read.")] = False,
     form: Annotated[
