@@ -253,7 +253,7 @@ function findingNodes(finding) {
     h("p", {}, words(finding.message)),
     h("p", { class: "at" }, words(`${finding.file}:${finding.line}:${finding.column}${finding.label ? `, ${finding.label}` : ""}`)),
     snippet(finding),
-    finding.help ? h("p", {}, "Help: ", words(finding.help)) : "",
+    finding.help ? h("p", { class: "help" }, "Help: ", words(finding.help)) : "",
     affected.length ? h("p", { class: "small" }, `Affects ${affected.join("; ")}`) : "",
     finding.trace.length ? h("ol", {}, finding.trace.map((one) => h("li", {}, one))) : "",
     ...finding.related.map((one) => {

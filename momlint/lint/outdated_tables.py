@@ -33,6 +33,8 @@ def with_outdated_tables(findings: list[Finding], loaded: LoadedTopology, select
         if finding is outdated:
             continue
         is_superseded = outdated.code in options.yields_to(finding.code) or planned.is_cause_of(finding)
+        # A failover fault has a path only if links remain and the tables lose the message.
+        is_superseded |= finding.code == "MOM409" and finding.witness is not None and bool(finding.witness.walk)
         if is_superseded and not selection.hides(finding):
             faults.append(with_severity(finding, options.severities))
         else:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Protocol, TypeAlias
 
-from momlint.base.name_patterns import Bindings, NameIndex, NamePattern, substitute
+from momlint.base.name_patterns import VARIABLE, Bindings, NameIndex, NamePattern, substitute
 from momlint.topology.sections.selector_text import ATTRIBUTE, SelectorList, attribute_selector, has_selector_syntax
 from momlint.topology.validation.nearest import nearest
 
 #: The selected brokers in order, each with the values of the variables that the selector binds. Do not modify it.
 Selected: TypeAlias = Mapping[str, Bindings]
+#: A run of letters in a name.
+_WORD = re.compile(r"[^\W\d_]+")
 
 
 class Attributes(Protocol):
@@ -53,8 +56,11 @@ class BrokerIndex:
                 self._selected[key, pattern] = self._names.matches(pattern) if pattern.wildcards else {}
         return self._selected[key, pattern]
 
-    def advice_for(self, selector: str) -> str:
+    def advice_for(self, written: str, bindings: Bindings) -> str:
         """Return the help for a selector that matches nothing."""
+        selector = substitute(written, bindings)
+        if not ATTRIBUTE.fullmatch(selector) and (respelt := self._respelt(written, bindings)):
+            return f"did you mean `{respelt}`?"
         if not self.is_selector(selector):
             return f"declare `{selector}` under `brokers:`, or narrow the selector that binds the variable"
         attribute = ATTRIBUTE.fullmatch(selector)
@@ -66,6 +72,21 @@ class BrokerIndex:
         if near := nearest(value, self._attributes[key][0]):
             return f"did you mean `{attribute_selector(key, near)}`?"
         return "set `site` or `tags` on the brokers that it should select"
+
+    def _respelt(self, pattern: str, bindings: Bindings) -> str | None:
+        """Return the pattern with one misspelt word corrected, if it then matches a broker."""
+        for word in _WORD.finditer(pattern):
+            near = nearest(word[0], self._words)
+            if near is not None:
+                respelt = pattern[: word.start()] + near + pattern[word.end() :]
+                if VARIABLE.findall(respelt) == VARIABLE.findall(pattern) and self.select(respelt, bindings):
+                    return respelt
+        return None
+
+    @cached_property
+    def _words(self) -> dict[str, None]:
+        """The words of all broker names, in order."""
+        return dict.fromkeys(word for name in self.brokers for word in _WORD.findall(name))
 
     def selector_for_value(self, value: str) -> str | None:
         """Return the selector for the site or tag with this name, if there is one."""

@@ -68,6 +68,20 @@ def test_a_failed_requirement_cites_the_finding_that_the_report_shows(ignore, ci
     assert requirement.reason.endswith(f"({cited})")
 
 
+def test_a_failover_fault_is_replaced_only_if_a_new_plan_removes_it():
+    topics = "topics: {prices: {publishers: [a], subscribers: [c]}}\n"
+    text = plan(
+        SQUARE + topics + "failures:\n  colours: {green: [], red: [a]}\n  takeover: {a: b}\n  tolerate: single-link\n"
+    )
+    grown = text.replace("[a, b, c, d]", "[a, b, c, d, e]").replace("subscribers: [c]", "subscribers: [c, e]")
+    linked = grown.replace("[a, c]]", "[a, c], [e, c], [e, d]]")
+    assert "MOM409" in {finding.code for finding in faults(linked, ignore=["MOM411"])}
+    assert {finding.code for finding in faults(linked)} == {"MOM411"}
+    assert faults(plan(linked)) == []
+    stranded = grown.replace("[a, c]]", "[a, c], [e, a]]")
+    assert "MOM409" in {finding.code for finding in faults(stranded)}
+
+
 def test_a_loop_in_outdated_tables_keeps_its_error():
     topology = yaml.safe_load(plan(SQUARE + TOLERATE))
     topology["links"].append(["b", "d"])

@@ -138,7 +138,9 @@ def diff(
     ] = None,
     colour: Annotated[
         str | None,
-        typer.Option("--colour", "--scenario", metavar="NAME", help="Compare only this failure scenario. Default: all."),
+        typer.Option(
+            "--colour", "--scenario", metavar="NAME", help="Compare only this failure scenario. Default: all."
+        ),
     ] = None,
     strict: Annotated[bool, typer.Option("--strict", help="Exit with 3 if some input could not be read.")] = False,
     form: Annotated[

@@ -29,7 +29,8 @@ def view(
         typer.Option("--topology", "--deployment", metavar="NAME", help="With --svg, select the topology to draw."),
     ] = None,
     colour: Annotated[
-        str | None, typer.Option("--colour", "--scenario", metavar="NAME", help="With --svg, show this failure scenario.")
+        str | None,
+        typer.Option("--colour", "--scenario", metavar="NAME", help="With --svg, show this failure scenario."),
     ] = None,
     source: Annotated[
         str | None, typer.Option("--from", metavar="BROKER", help="With --svg, show the path from this broker.")

@@ -96,7 +96,7 @@ class UnknownNames:
         is_pattern = has_selector_syntax(name) and _accepts_selector(places[0])
         if is_pattern:
             message = phrase("unmatched-broker-pattern", pattern=name)
-            help_ = self._brokers.selectable.advice_for(name)
+            help_ = self._brokers.selectable.advice_for(name, {})
         else:
             hint = broker_hint(name, self._candidates(places)) if with_hint else ""
             message, help_ = phrase("undeclared-broker", name=name, hint=hint), "declare it under `brokers:`"

@@ -146,7 +146,7 @@ class Expansion:
             message = phrase("unmatched-for-values", pattern=selector, values=values)
         else:
             message = phrase("unmatched-broker-pattern", pattern=selector)
-        self.report("MOM104", place, message, self.brokers.advice_for(substitute(selector, bindings)))
+        self.report("MOM104", place, message, self.brokers.advice_for(selector, bindings))
 
     def report(self, code: str, place: Place, message: str, help_: str, *, warned: bool = False) -> None:
         """Report a mistake once, however many matches of the entry have it."""
