@@ -2,10 +2,10 @@
 
     python -m bench.bench_estates [ESTATE...] [--sizes 0.1,1,10] [--limit 120] [--before OTHER_CHECKOUT]
 
-Each file in ``bench/estates`` follows a published design of a broker network, with invented names and sizes. A size
-multiplies the number of leaves. Each row is one run of `momlint check --no-cache --jobs 1`, with its CPU seconds and
-peak memory. `to smaller` divides both by those of the previous size, and `to sound` divides the time of the mistake by
-that of the sound estate.
+Each file in ``bench/estates`` and ``examples/estates`` follows a published design of a broker network, with invented
+names and sizes. A size multiplies the number of leaves. Each row is one run of `momlint check --no-cache --jobs 1`,
+with its CPU seconds and peak memory. `to smaller` divides both by those of the previous size, and `to sound` divides
+the time of the mistake by that of the sound estate.
 
 With --before, both versions also check the long form of each sound estate, which has no selectors. It leaves out
 `never_others` and the entries with `topic`, because version 0.4.0 cannot state them.
@@ -40,14 +40,15 @@ class Estate(NamedTuple):
     leaves: str
     right: str
     wrong: str
+    folder: str = "bench/estates"
 
 
 ESTATES = {
-    "weather": Estate("001..100", "to: [global-3, global-4]", "to: global-3"),
+    "weather": Estate("001..100", "to: [global-3, global-4]", "to: global-3", "examples/estates"),
     "shops": Estate("001..700", 'filter: "orders.', 'filter: "order.'),
     "buses": Estate("001..300", 'screen/#", strip: "{op}/city/{n}/"', 'screen/#", strip: "{op}/city/"'),
     "ring": Estate("01..10", "max_hops: 5", "max_hops: 4"),
-    "routers": Estate("01..33", '"pop-{z}-{p}-*"]', '"pop-{z}-{p}-a"]'),
+    "routers": Estate("01..33", '"pop-{z}-{p}-*"]', '"pop-{z}-{p}-a"]', "examples/estates"),
 }
 
 
@@ -62,7 +63,7 @@ class Run(NamedTuple):
 def estate_text(name: str, size: float, *, has_mistake: bool = False) -> str:
     """Return the topology file of an estate with `size` times its leaves."""
     estate = ESTATES[name]
-    text = (CHECKOUT / "bench" / "estates" / f"{name}.yaml").read_text(encoding="utf-8")
+    text = (CHECKOUT / estate.folder / f"{name}.yaml").read_text(encoding="utf-8")
     first, last = estate.leaves.split("..")
     text = text.replace(estate.leaves, f"{first}..{max(1, round(int(last) * size)):0{len(first)}}")
     return text.replace(estate.right, estate.wrong) if has_mistake else text

@@ -186,7 +186,8 @@ def _failures(failures: list[FailureScenario]) -> str:
         " and ".join(failure.failed) + (f" (scenario {failure.colour})" if failure.colour is not None else "")
         for failure in failures
     ]
-    return f"{listed(names, FAILURES_SHOWN, plain=True)} {'fails' if len(failures) == 1 else 'fail'}"
+    verb = "fails" if len(failures) == 1 and len(failures[0].failed) == 1 else "fail"
+    return f"{listed(names, FAILURES_SHOWN, plain=True)} {verb}"
 
 
 def _counts(comparison: Comparison) -> str:

@@ -39,6 +39,8 @@ BAD = [
     "fifty-brokers/broker-17-without-tables.yaml",
 ]
 
+ESTATES = {"estates/routers.yaml": 2108, "estates/weather.yaml": 209}
+
 #: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/analysers/custom_rules and
 #: tests/analysers/bridged/test_examples.py.
 ELSEWHERE = [
@@ -99,8 +101,16 @@ def test_every_example_is_listed_here() -> None:
     assert {path.relative_to(EXAMPLES).as_posix() for path in files} == {
         *GOOD,
         *BAD,
+        *ESTATES,
         *ELSEWHERE,
     }
+
+
+@pytest.mark.parametrize(("example", "brokers"), ESTATES.items())
+@pytest.mark.slow
+def test_an_estate_is_proved(example: str, brokers: int) -> None:
+    code, report = check(example)
+    assert (code, report["verdict"]["status"], report["summary"]["brokers"]) == (0, "proved", brokers)
 
 
 @pytest.mark.parametrize("example", GOOD)

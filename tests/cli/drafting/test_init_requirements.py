@@ -16,7 +16,7 @@ EXAMPLES = CHECKOUT / "examples"
 #: The examples that have only topology files, no flows, or whose files need `--render` or `--var`.
 OTHER_EXAMPLES = {
     *("clients", "fifty-brokers", "first", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
-    *("six-brokers", "three-brokers", "triangle", "helm", "kustomize", "templates", "rabbitmq-operator"),
+    *("six-brokers", "three-brokers", "triangle", "helm", "kustomize", "templates", "rabbitmq-operator", "estates"),
 }
 
 

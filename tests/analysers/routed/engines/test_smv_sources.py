@@ -176,8 +176,12 @@ class TestTriangle:
         assert verdict.failing.tolist() == np.array([(colour * 3 + dest) * 3 + source]).tolist()
 
 
+#: A model of every broker pair of an estate is too large for NuSMV.
+SMALL_EXAMPLES = [path for path in EXAMPLES.rglob("*.yaml") if path.parent.name != "estates"]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("path", sorted(str(p.relative_to(EXAMPLES)) for p in EXAMPLES.rglob("*.yaml")))
+@pytest.mark.parametrize("path", sorted(str(path.relative_to(EXAMPLES)) for path in SMALL_EXAMPLES))
 @pytest.mark.exhaustive(3)
 def test_nusmv_reads_every_example(path: str) -> None:
     """NuSMV's verdicts on each rendered example match the graph engine, the SMT engine and the CTL checker."""
