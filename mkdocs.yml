@@ -1,4 +1,4 @@
-# Build the site with scripts/build_site.py, which expands rules/ and adr/ in the navigation.
+# Build the site with scripts/build_site.py, which expands rules/ in the navigation.
 site_name: momlint
 site_description: A linter for networks of message brokers
 docs_dir: docs
@@ -130,10 +130,16 @@ nav:
       - Security: reference/security.md
       - Glossary: reference/glossary.md
   - Design:
+      - Architecture: design/architecture.md
       - Proofs: design/proofs.md
       - Large bridged estates: design/large-estates.md
-      - Architecture: design/architecture.md
-  - Decisions: adr/
+      - Broker models: design/broker-models.md
+      - Dependencies: design/dependencies.md
   - Source papers: sources.md
   - Changelog: changelog.md
-  - Contributing: contributing.md
+  - Contributing:
+      - Overview: contributing.md
+      - Add a rule or an analyser: contributing/rules.md
+      - Add a broker product: contributing/products.md
+      - Add a format: contributing/formats.md
+      - Set up the test programs: contributing/test-programs.md

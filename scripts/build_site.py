@@ -29,8 +29,8 @@ ROOT = Path(__file__).parents[1]
 COPIED = {"CHANGELOG.md": "changelog.md", "CONTRIBUTING.md": "contributing.md"}
 #: Links to the README go to the home page.
 PAGES = {**COPIED, "README.md": "index.md"}
-#: Folders whose pages are all added to the navigation.
-FOLDERS = ("rules", "adr")
+#: This entry of the navigation stands for all pages in its folder.
+RULES = "rules/"
 
 _FENCE = re.compile(r"^( *)(`{3,}).*?^\1\2`*$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[((?:[^\[\]]|\[[^\[\]]*\])*)\]\(([^)\s:#]+)(#[^)\s]*)?\)")
@@ -111,11 +111,10 @@ def _expanded(nav: list[Any]) -> list[Any]:
     found = []
     for entry in nav:
         ((title, target),) = entry.items()
-        folder = target.rstrip("/") if isinstance(target, str) else ""
         if isinstance(target, list):
             found.append({title: _expanded(target)})
-        elif target.endswith("/") and folder in FOLDERS:
-            found.append({title: list(_pages(folder))})
+        elif target == RULES:
+            found.append({title: list(_rule_pages())})
         else:
             found.append(entry)
     return found
@@ -130,14 +129,12 @@ def _listed(nav: list[Any]) -> Iterator[str]:
             yield from _listed(target)
 
 
-def _pages(folder: str) -> Iterator[Any]:
-    """Yield the navigation entries of a folder: its index first, then the other pages by name."""
-    paths = sorted((ROOT / "docs" / folder).glob("*.md"), key=lambda path: (path.stem[0].islower(), path.stem))
-    first = [path for path in paths if path.stem in ("index", "README")]
-    for path in [*first, *(path for path in paths if path not in first)]:
-        uri = f"{folder}/{path.name}"
+def _rule_pages() -> Iterator[Any]:
+    """Yield the navigation entries of the rules: the index first, then the pages by code."""
+    yield f"{RULES}index.md"
+    for path in sorted((ROOT / "docs" / RULES).glob("MOM*.md")):
         heading = _TITLE.search(path.read_text(encoding="utf-8"))
-        yield uri if path in first or heading is None else {heading[1]: uri}
+        yield {heading[1] if heading else path.stem: RULES + path.name}
 
 
 def main(arguments: list[str]) -> int:

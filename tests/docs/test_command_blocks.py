@@ -98,11 +98,7 @@ def test_a_command_line_parses(line: str) -> None:
     parsed(words(line))
 
 
-#: Decision records may mention commands that were rejected.
-_MANUAL = [path for path in WRITTEN if path.parent.name != "adr"]
-
-
-@pytest.mark.parametrize("path", _MANUAL, ids=name)
+@pytest.mark.parametrize("path", WRITTEN, ids=name)
 def test_commands_in_sentences_exist(path: Path) -> None:
     """Allow inline commands to omit arguments, but not to use unknown options."""
     for match in _INLINE.finditer(path.read_text(encoding="utf-8")):

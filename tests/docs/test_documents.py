@@ -98,7 +98,7 @@ def test_every_dependency_is_documented() -> None:
         *(requirement for group in project["dependency-groups"].values() for requirement in group),
     ]
     names = {re.split(r"[\[<>=!~;\s]", requirement)[0].lower() for requirement in wanted}
-    table = (CHECKOUT / "docs/adr/0003-dependencies.md").read_text(encoding="utf-8").lower()
+    table = (CHECKOUT / "docs/design/dependencies.md").read_text(encoding="utf-8").lower()
     listed = {word.strip() for row in re.findall(r"^\| ([^|]+) \|", table, re.MULTILINE) for word in row.split(",")}
     assert names - listed == set()
     assert listed - names - {"package", "---"} == set()

@@ -128,11 +128,9 @@ def test_no_page_loads_anything_from_elsewhere(site: Path) -> None:
 
 
 @pytest.mark.slow
-def test_the_site_has_all_rules_commands_keys_and_decisions(site: Path) -> None:
+def test_the_site_has_all_rules_commands_and_keys(site: Path) -> None:
     for path in (CHECKOUT / "rules").glob("*/*.yaml"):
         assert (site / "rules" / path.name[:6] / "index.html").is_file()
-    for path in (CHECKOUT / "docs" / "adr").glob("0*.md"):
-        assert (site / "adr" / path.stem / "index.html").is_file()
     topology = (site / "reference" / "topology-keys" / "index.html").read_text("utf-8")
     for key in ("max_latency_ms", "between", "tolerate", "takeover", "split_horizon"):
         assert f"<code>{key}</code>" in topology
@@ -164,7 +162,7 @@ def test_links_outside_docs_become_site_links_or_paths() -> None:
         "```text\n[f](../README.md)\n```\n"
     )
     assert made.site_markdown("[a](docs/relayed.md)", "changelog.md", "") == "[a](relayed.md)"
-    assert made.site_markdown("[a](../0001.md)", "adr/b/c.md", "docs/adr/b") == "[a](../0001.md)"
+    assert made.site_markdown("[a](../d.md)", "guides/b/c.md", "docs/guides/b") == "[a](../d.md)"
 
 
 def test_alternatives_in_a_table_have_no_backslash() -> None:

@@ -1,1 +1,1 @@
-"""Tests each extension recipe in CONTRIBUTING.md with a small example."""
+"""Tests each extension recipe in ``docs/contributing/`` with a small example."""
