@@ -532,6 +532,8 @@ class Proof:
     #: With ``--base``: the edits of brokers, storage and stores whose effect is known, and the other ones.
     judged_edits: int = 0
     unchecked_edits: int = 0
+    #: With ``--base``: the clients that were checked in the base, and that still run but are no longer checked.
+    lost_clients: int = 0
     #: In a hook: the files that the check has read, and that Git does not track.
     untracked: tuple[str, ...] = ()
     #: The engines behind each checked property. A property without an entry rests on a comparison of settings.

@@ -49,6 +49,11 @@ class FaultTrait(enum.StrEnum):
     ALSO_IN_PLANS = "also-in-plans"
     #: Terraform rejects the whole module.
     INVALID_SYNTAX = "invalid-syntax"
+    #: The tool that deploys the file refuses it too, whichever that is, or only if it is Compose.
+    REFUSED_BY_TOOL = "refused-by-tool"
+    REFUSED_BY_COMPOSE = "refused-by-compose"
+    #: The broker closes the connection, although the fault's kind is about an object.
+    REFUSED_SESSION = "refused-session"
 
 
 class DeclaredFault(NamedTuple):

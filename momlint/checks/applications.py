@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
-from momlint.checks.certainty import doubt_about, doubted, graded
+from momlint.checks.certainty import OTHER_ADDRESS, OTHER_MEMBER, doubt_about, doubted, graded
 from momlint.checks.client_addresses import Attempt, are_fixed, dialled_members
 from momlint.checks.hops.advertising import with_advertised
 from momlint.checks.hops.clients import blaming_port, judge_client
@@ -44,7 +44,6 @@ _OF_HIDDEN_ADDRESS: Final[Sequence[ConditionOutcome]] = [
 ]
 #: From the best outcome to the worst.
 _PREFERENCE: Final = (Standing.MET, Standing.ASSUMED, Standing.BROKEN)
-_USES_OTHER_ADDRESS: Final = "the client uses only its other address"
 
 
 class ApplicationResults(NamedTuple):
@@ -96,7 +95,7 @@ class _Judge:
         for session, hop, positions in zip(application.sessions, hops, faults, strict=True):
             doubt = session.doubt
             if positions and not hop.is_reached and any(_is_alternative(other, hop) for other in hops):
-                doubt = _USES_OTHER_ADDRESS
+                doubt = OTHER_ADDRESS
             for position in positions:
                 self.problems[position] = doubted(
                     self.problems[position], *self._pairing_doubts(application, session), doubt
@@ -168,7 +167,7 @@ class _Judge:
         for cluster, attempt in zip(clusters, attempts, strict=True):
             for outcome in attempt.outcomes:
                 if cluster and cluster.name in accepting and outcome.condition is Condition.LOGIN and outcome.problem:
-                    self._report(application, graded(outcome.problem, "the client never needs that member"))
+                    self._report(application, graded(outcome.problem, OTHER_MEMBER))
                     return
 
     def _report(self, application: Application, problem: Problem) -> None:

@@ -8,10 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from typing import Final
 
 from momlint.base.faults import Stops, fault_of
 from momlint.findings import Finding, Problem, Severity
 from momlint.network.broker import Broker
+
+OTHER_ADDRESS: Final = "the client uses only its other address"
+OTHER_MEMBER: Final = "the client never needs that member"
+PROXY: Final = "the address leads to a proxy or to another broker"
+#: With these doubts, the connection may take another path. A base revision that connects does not rule that out.
+ALTERNATIVES: Final = frozenset((OTHER_ADDRESS, OTHER_MEMBER, PROXY))
+UNREAD_COMPOSE_SERVICE: Final = "a part of the project that was not read has that service"
+UNREAD_SERVICE: Final = "a part that was not read defines that Service"
+UNREAD_NAMES: Final = frozenset((UNREAD_COMPOSE_SERVICE, UNREAD_SERVICE))
 
 
 def graded(problem: Problem, *doubts: str) -> Problem:

@@ -45,3 +45,5 @@ class Guess(NamedTuple):
     advice: str
     alternatives: tuple[str, ...] = ()
     decides_all: bool = False
+    #: The sample that was read.
+    file: str = ""

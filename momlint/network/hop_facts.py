@@ -163,3 +163,5 @@ class NetworkPath(NamedTuple):
     settings: tuple[Related, ...] = ()
     #: What may open a closed path, as a clause that follows "unless". It is empty if the fault is certain.
     doubt: str = ""
+    #: Whether the doubt is that a client's address means a broker outside the files.
+    may_be_elsewhere: bool = False

@@ -147,6 +147,8 @@ def _limits(report: Report) -> Iterator[str]:
     if edits := proof.judged_edits + proof.unchecked_edits:
         rest = f"; {proof.unchecked_edits:,} not compared" if proof.unchecked_edits else ""
         yield f"Judged {proof.judged_edits:,} of {counted(edits, 'edit')} to brokers and stores{rest}."
+    if proof.lost_clients:
+        yield f"No longer checked: {counted(proof.lost_clients, 'service')} that had a broker in the base."
     if proof.untracked:
         yield f"Read, but not tracked by Git: {listed(proof.untracked, len(proof.untracked))}."
     if proof.in_test_data:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from momlint.base.read_cache import real_path
 from momlint.base.search import reachable
@@ -78,9 +78,13 @@ def connected_files(edited: Collection[str], units: Sequence[set[str]]) -> set[s
 
 def is_within(file: str, paths: Collection[str]) -> bool:
     """Return whether a file is one of some real paths, or is below one."""
+    return any(path in paths for path in enclosing_paths(file))
+
+
+def enclosing_paths(file: str) -> Iterator[str]:
+    """Yield the real path of a file, and then that of each folder above it."""
     path = real_path(file)
-    while path not in paths:
-        path, name = os.path.split(path)
-        if not name:
-            return False
-    return True
+    yield path
+    while (parent := os.path.dirname(path)) != path:
+        yield parent
+        path = parent

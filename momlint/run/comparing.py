@@ -69,6 +69,7 @@ class BaseComparison:
         self._effects: ChangeEffects | None = None
         self._result = FileResult()
         self._units: Sequence[Unit] = ()
+        self._kinds: Mapping[str, str] = {}
         self._edited: set[str] = set()
         #: The paths of the run that have inputs in the base.
         self._former_paths: set[str] = set()
@@ -100,7 +101,7 @@ class BaseComparison:
         with ExitStack() as stack:
             with paused():
                 edited = self._edited_files(options.max_bytes)
-                self._units, self._edited = units, {*edited.paths}
+                self._units, self._kinds, self._edited = units, kinds, {*edited.paths}
                 self._read_blob = stack.enter_context(blob_reader(self._repository, self._ref, options.max_bytes))
                 self._renames = self._rename_check(used, options)
                 uncompared = [*changed_submodules(self._repository, edited, self.arguments.paths, used, workspace)]
@@ -132,6 +133,11 @@ class BaseComparison:
             renamed = guarded(partial(self._find_renames, results, options), self.arguments.paths[0], options)
         own.findings += renamed.findings
         results.append(replace(renamed, findings=[]))
+        if self._effects is not None and self._effects.old_units:
+            lost = guarded(partial(self._find_regressions, results, options), min(self._edited), options)
+            own.findings += lost.findings
+            own.suppressions |= lost.suppressions
+            results.append(replace(lost, findings=[], suppressions={}))
         own.findings = [_selected(finding, versions, options) for finding in own.findings]
         own.findings = [finding for finding in own.findings if not versions.has_new_comment(finding)]
         own.inputs = tuple({finding.file for finding in own.findings})
@@ -139,10 +145,10 @@ class BaseComparison:
             assumed={BASE_RUNS: 0},
             judged_edits=self._effects.judged_edits if self._effects else 0,
             unchecked_edits=_count_unchecked(own.findings),
+            lost_clients=sum(map(_is_lost_client, own.findings)),
         )
         own.sources |= _missing_sources(own, versions)
         if self._effects is not None:
-            results.append(guarded(partial(self._raise_regressions, results, options), min(self._edited), options))
             self._effects.apply_new_ignores(own)
             results = self._effects.with_resulting_state(results, own.findings, options)
         for result in results:
@@ -161,14 +167,14 @@ class BaseComparison:
         assert self._renames is not None
         return self._renames.check(self._units, results)
 
-    def _raise_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
-        changed = (result for result in results if not self._edited.isdisjoint(result.inputs))
-        doubted = [result for result in changed if any(finding.doubts for finding in result.findings)]
-        if doubted and self._copy is not None:
-            from momlint.run.regressions import raise_regressions
+    def _find_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
+        from momlint.run.regressions import Revisions, TouchedDeployments, find_regressions
 
-            raise_regressions(doubted, self._units, self._copy, self._edited, options)
-        return FileResult()
+        assert self._copy is not None
+        assert self._effects is not None
+        new = TouchedDeployments(self._effects.new_units, self._kinds, options.workspace())
+        revisions = Revisions(self._copy, self._effects.old_units, new, self._edited, options)
+        return find_regressions(revisions, results, self._result.findings, options)
 
     def _compare(
         self, copy: BaseCopy, edited: set[str], kinds: Mapping[str, str], units: Sequence[Unit], options: Options
@@ -269,8 +275,13 @@ class BaseComparison:
 
 def _count_unchecked(findings: Iterable[Finding]) -> int:
     """Count the edits that notes name as not compared. A note without fields is about one object or input."""
-    named = (finding.data.get("fields") for finding in findings if finding.code == "MOM848")
+    notes = (finding for finding in findings if finding.code == "MOM848" and not _is_lost_client(finding))
+    named = (finding.data.get("fields") for finding in notes)
     return sum(len(fields) if isinstance(fields, tuple) else 1 for fields in named)
+
+
+def _is_lost_client(finding: Finding) -> bool:
+    return finding.reason == "client-no-longer-checked"
 
 
 def _selected(finding: Finding, versions: FileVersions, options: Options) -> Finding:

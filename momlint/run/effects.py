@@ -50,6 +50,9 @@ class ChangeEffects:
         self._old_modules: list[str] = []
         self.state: ResultingState | None = None
         self.judged_edits = 0
+        #: The units of the base and of the work tree that the change touches.
+        self.old_units: Sequence[Unit] = ()
+        self.new_units: Sequence[Unit] = ()
 
     def problems(self) -> list[Problem]:
         """Compare the revisions, and return the effects that ``changes.discard`` does not accept."""
@@ -242,10 +245,11 @@ class ChangeEffects:
             old_units = [(unit, names_in(unit, base.workspace)) for unit in grouped]
             users = files_naming(old_claims, _contents(old_kinds, base.workspace)) if old_claims.objects else set()
             files = connected_files(self._edited | users, [names for _, names in (*old_units, *new_units)])
-            old = read_deployed(_readers_of(files, old_units), base.workspace)
+            self.old_units, self.new_units = _readers_of(files, old_units), _readers_of(files, new_units)
+            old = read_deployed(self.old_units, base.workspace)
         if not (old.resources or old.brokers or old.workloads):
             return []
-        new = read_deployed(_readers_of(files, new_units), workspace)
+        new = read_deployed(self.new_units, workspace)
         contents = _contents(self._edited, workspace)
         compared = compare_deployed(old, new, contents)
         self.state = compared.state

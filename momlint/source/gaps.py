@@ -77,6 +77,8 @@ class Gap(Problem):
     extent: Extent | None = None
     #: Identifies what is missing, such as the source of a module, if many gaps can share it.
     cause: str = ""
+    #: If a renderer has refused the input: why the real deployment may still render, as a clause after "unless".
+    refusal_doubt: str = ""
 
 
 def gap(

@@ -9,7 +9,7 @@ from typing import Final, Literal, NamedTuple
 
 from momlint.base.hosts import is_internal, is_loopback
 from momlint.base.phrasing import phrase
-from momlint.checks.certainty import doubt_about, graded
+from momlint.checks.certainty import PROXY, doubt_about, graded
 from momlint.findings import Problem
 from momlint.network.addresses import Address
 from momlint.network.broker import Broker
@@ -74,7 +74,7 @@ class Remote(NamedTuple):
         """Return what may let a connection work although the files refuse it."""
         ends = [self.broker, caller] if self.party == "link" else [self.broker]
         doubts = [doubt_about([end]) for end in ends]
-        return doubts if self.is_direct else [*doubts, "the address leads to a proxy or to another broker"]
+        return doubts if self.is_direct else [*doubts, PROXY]
 
     @property
     def name(self) -> str:

@@ -62,4 +62,5 @@ def sample_guess(sample: str, file: str) -> Guess:
         f"`{file}` has other values than `{sample}`",
         f"create `{file}`",
         alternatives=("none",),
+        file=sample,
     )

@@ -32,6 +32,7 @@ from momlint.formats.kubernetes.parsing.manifests import Manifest
 from momlint.formats.kubernetes.rendering.output import add_rendered
 from momlint.formats.kubernetes.rendering.programs import Renderer, RenderError
 from momlint.source.decoding import decode
+from momlint.source.gaps import Gap
 from momlint.source.values import Invalid, Scalar, Table
 
 #: A chart may refuse an alternative of these guesses. Nobody can install it like that, so the trial is skipped.
@@ -75,7 +76,9 @@ class ChartRenderer:
             result.problems.append(replace(error.problem, message=phrase("chart-failed", why=error)))
         except RenderError as error:
             advice = _advice_for(error, chart, release)
-            result.problems.append(_place_of(str(error), chart).problem(phrase("chart-failed", why=error), advice))
+            failure = _place_of(str(error), chart).problem(phrase("chart-failed", why=error), advice)
+            assert isinstance(failure, Gap)
+            result.problems.append(replace(failure, refusal_doubt=_doubt_about_failure(error, chart, release)))
         else:
             manifest = self._add_output(result, release, output)
             result.problems += () if is_guess else _unknown_switches(chart, release, output)
@@ -189,6 +192,21 @@ def _advice_for(error: RenderError, chart: Chart, release: HelmChartRelease) -> 
     if chart.absent and "execution error" not in error.printed:
         steps.append("run `helm dependency build`")
     return f"{' or '.join(steps)} so that `helm template` succeeds, or exclude the chart"
+
+
+def _doubt_about_failure(error: RenderError, chart: Chart, release: HelmChartRelease) -> str:
+    """Return why a real installation may succeed although Helm has refused the private copy, or an empty string."""
+    if "parse error at" in error.printed:
+        return ""  # Neither a value nor a dependency corrects the syntax of a template.
+    if release.gaps or release.has_hidden_values or any(value.unset for _, value in release.strings()):
+        return "values that momlint cannot read make the chart render"
+    signs = ("no template", ".Subcharts", ".global", *(absent.key for absent in chart.absent))
+    if chart.absent and any(sign in error.printed for sign in signs):
+        return "a dependency that is not in `charts/` makes the chart render"
+    is_demand = "execution error" in error.printed or "schema(s)" in error.printed
+    if is_demand and not release.is_given:
+        return "each installation passes the values that the chart demands"
+    return ""
 
 
 def _absent(chart: Chart, release: HelmChartRelease, name: str) -> tuple[list[KubernetesObject], list[Problem]]:

@@ -12,6 +12,7 @@ from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.hosts import DOCKER_HOST, is_loopback
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest
+from momlint.checks.certainty import UNREAD_NAMES
 from momlint.findings import Related
 from momlint.inputs.addresses.dials import Answer, Dial
 from momlint.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd
@@ -65,7 +66,12 @@ class ClientAddresses:
             path = missing_service(source, target, host, self._repository)
         elif is_short(host):
             path = self._unknown_host(source, target, host)
-        return broken_connection(source, target, path._replace(doubt=path.doubt or doubt)) if path else resolution
+        if path is None:
+            return resolution
+        # Unread input may hide any short name, but is no sign of another broker.
+        may_be_elsewhere = bool(path.doubt) and (path.doubt not in UNREAD_NAMES or "." in host)
+        path = path._replace(doubt=path.doubt or doubt, may_be_elsewhere=may_be_elsewhere)
+        return broken_connection(source, target, path)
 
     def _unknown_host(self, source: Packaged[ClientEnd], target: PackagedBroker, host: str) -> NetworkPath:
         doubt = name_doubt(source, host, self._repository)

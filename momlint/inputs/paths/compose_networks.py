@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from momlint.base.hosts import is_private
 from momlint.base.phrasing import listed, phrase
+from momlint.checks.certainty import UNREAD_COMPOSE_SERVICE
 from momlint.formats.model import Project
 from momlint.formats.reachability import NetworkMembership, related
 from momlint.inputs.groups.idle_gaps import may_answer
@@ -71,7 +72,7 @@ def name_doubt(source: PackagedEnd, host: str, repository: Repository) -> str:
     if others := [project for project in naming if not _replaces(project, source)]:
         return f"it runs with `{others[0].variant or os.path.basename(others[0].file)}`, which has that service"
     if source.project.problems:
-        return "a part of the project that was not read has that service"
+        return UNREAD_COMPOSE_SERVICE
     if home := source.endpoint.home:
         for service, extent in home.unknown_names:
             if extent.aspect is Aspect.NETWORK or may_answer(extent.name, host):

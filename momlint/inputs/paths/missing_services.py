@@ -9,6 +9,7 @@ from momlint.base.environments import are_apart
 from momlint.base.hosts import CLUSTER_NETWORK, DEFAULT_NAMESPACE, service_of
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest, is_slip
+from momlint.checks.certainty import UNREAD_SERVICE
 from momlint.findings import Related
 from momlint.formats.model import Project
 from momlint.formats.reachability import Creator
@@ -136,7 +137,7 @@ def _doubt(
     """Return what may still supply a Service that the repository does not define."""
     client, broker, services = source.endpoint, target.endpoint, services_of(target)
     if source.project.problems or target.project.link_problems:
-        return "a part that was not read defines that Service"
+        return UNREAD_SERVICE
     if source.placement.pod and not source.placement.pod.uses_cluster_dns:
         return "the pod's own DNS settings supply the name"
     if client.home.package.format == "helm" and not client.is_with(broker):
