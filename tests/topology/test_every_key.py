@@ -195,7 +195,7 @@ CASES = {
     "failures.tolerate.links": TOPIC + ", failures: {tolerate: {<<links: 1>>}}",
     "failures.tolerate.brokers": TOPIC + ", failures: {tolerate: {<<brokers: 1>>}}",
     "failures.tolerate.among": TOPIC + ", failures: {tolerate: {brokers: 1, <<among: [a]>>}}",
-    "failures.tolerate.sites": TOPIC + ", failures: {tolerate: {<<sites: 1>>}}",
+    "failures.tolerate.sites": TOPIC + ", brokers: {b: {site: west}}, failures: {tolerate: {<<sites: 1>>}}",
     "failures.tolerate.restarts": TOPIC[:-2] + ", durable: true}}, failures: {tolerate: {<<restarts: 1>>}}",
     "failures.tolerate.machines": TOPIC + ", failures: {tolerate: {<<machines: 1>>}}",
     "failures.tolerate.zones": TOPIC + ", failures: {tolerate: {<<zones: 1>>}}",

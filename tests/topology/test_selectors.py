@@ -24,8 +24,12 @@ RELAY = "routing: {protocol: relay}\n"
 
 
 def outcome(text):
-    """Return the findings without their locations, the counts, and the state of the verdict."""
-    report = merge([lint_bytes(text.encode(), "topology.yaml", Options(engine="graph"))], Options())
+    """Return the findings without their locations, the counts, and the state of the verdict.
+
+    A correction rewords its finding, and depends on the lines that can be edited. This check searches for none.
+    """
+    options = Options(engine="graph", finds_corrections=False)
+    report = merge([lint_bytes(text.encode(), "topology.yaml", options)], options)
     assert not {"MOM102", "MOM104", "MOM902"} & {finding.code for finding in report.findings}, text
     findings = {
         repr((finding.code, finding.severity, str(finding.message), finding.witness, finding.affected))
