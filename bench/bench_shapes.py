@@ -2,10 +2,10 @@
 
     python -m bench.bench_shapes [ROW ...] [--runs 3] [--small] [--busy]
 
-The rows are `typo_fleet`, `standby_chain`, `streams`, `terraform_edit`, `terraform_base`, `terraform_memory` and
-`small_check`. Each line shows a ratio of median CPU time, or of peak memory, beside its limit. CPU time includes worker
-processes. The benchmark fails if a command gives the wrong verdict. A ratio above its limit is only marked, and
-`--small` makes the inputs too small for the limits to apply.
+The rows are `typo_fleet`, `standby_chain`, `streams`, `terraform_edit`, `terraform_base`, `broken_everywhere`,
+`terraform_memory` and `small_check`. Each line shows a ratio of median CPU time, or of peak memory, beside its limit.
+CPU time includes worker processes. The benchmark fails if a command gives the wrong verdict. A ratio above its limit is
+only marked, and `--small` makes the inputs too small for the limits to apply.
 
 `--busy` measures nothing. It checks the examples and the inputs of the rows twice, the second time beside eight busy
 loops, and fails if any report differs.
@@ -138,10 +138,7 @@ def terraform_base(folder: Path, *, is_small: bool) -> Iterator[Comparison]:
     _, count = _sizes(is_small=is_small)
     files = shapes.terraform_roots(count)
     repository = shapes.write(folder / "repository", files)
-    git = ["git", "-c", "user.name=bench", "-c", "user.email=bench@example.invalid"]
-    environment = {**os.environ, "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
-    for words in (["init"], ["add", "--all"], ["commit", "--message", "base"]):
-        subprocess.run([*git, *words], cwd=repository, env=environment, check=True, capture_output=True)
+    _commit(repository)
     cache = folder / "cache"
     edited = next(iter(files))
     edit = {edited: re.sub(r'(aws_sqs_queue(?:\.|" "))a\b', r"\1renamed", files[edited])}
@@ -167,6 +164,22 @@ def terraform_base(folder: Path, *, is_small: bool) -> Iterator[Comparison]:
             (with_base("cold, every root edited", partial(reset, commented | edit)), 2.2),
         ],
     )
+
+
+def broken_everywhere(folder: Path, *, is_small: bool) -> Iterator[Comparison]:
+    """Compare ``check --base`` on ten times as many services, if the change breaks each of them."""
+
+    def changed(shape: Callable[[int], shapes.Change], services: int) -> Command:
+        base, edits = shape(services)
+        repository = shapes.write(folder / f"{shape.__name__}{services}", base)
+        _commit(repository)
+        shapes.write(repository, edits)
+        command = check(f"--base, {shape.__name__} {services:,}", repository, "--base", "HEAD", "--jobs=1")
+        return command._replace(exit_code=1, verdict="Failed")
+
+    for shape in shapes.BROKEN_EVERYWHERE:
+        few, many = (changed(shape, services) for services in _sizes(is_small=is_small))
+        yield Comparison(few, [(many, 10)])
 
 
 def terraform_memory(folder: Path, *, is_small: bool) -> Iterator[Comparison]:
@@ -198,8 +211,24 @@ def small_check(folder: Path, *, is_small: bool) -> Iterator[Comparison]:
 
 ROWS = {
     row.__name__: row
-    for row in (typo_fleet, standby_chain, streams, terraform_edit, terraform_base, terraform_memory, small_check)
+    for row in (
+        typo_fleet,
+        standby_chain,
+        streams,
+        terraform_edit,
+        terraform_base,
+        broken_everywhere,
+        terraform_memory,
+        small_check,
+    )
 }
+
+
+def _commit(repository: Path) -> None:
+    git = ["git", "-c", "user.name=bench", "-c", "user.email=bench@example.invalid"]
+    environment = {**os.environ, "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
+    for words in (["init"], ["add", "--all"], ["commit", "--message", "base"]):
+        subprocess.run([*git, *words], cwd=repository, env=environment, check=True, capture_output=True)
 
 
 def _sizes(*, is_small: bool) -> tuple[int, int]:

@@ -219,6 +219,10 @@ class ChangeEffects:
         read = {*old_kinds, *grouped_inputs(self._kinds, self._units)}.union(*grouped)
         # A chart that no longer renders any object has no unit that lists its files.
         has_chart = self._workspace.render is not None and any(map(is_chart, old_kinds))
+        # Nor does a remainder list the variables that have switched its broker off.
+        remainders = (unit for unit in self._units if isinstance(unit, Deployment) and unit.is_remainder)
+        folders = {folder_of(file) for unit in remainders for file in unit.files}
+        read.update(file for file in self._edited if ".env" in os.path.basename(file) and folder_of(file) in folders)
         return any(
             file in read or (not is_terraform(file) and (has_chart or not os.path.exists(file)))
             for file in self._edited

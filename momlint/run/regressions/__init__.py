@@ -18,7 +18,13 @@ from momlint.lint.selection import CHANGE_RULES
 from momlint.network.comments import suppressions_of
 from momlint.run.regressions.lost_connections import LostConnections
 from momlint.run.regressions.old_doubts import raise_regressions
-from momlint.run.regressions.refused_files import hide_gaps, invalid_documents, refusal_in, refused_projects
+from momlint.run.regressions.refused_files import (
+    hide_gaps,
+    invalid_documents,
+    missing_resources,
+    refusal_in,
+    refused_projects,
+)
 from momlint.run.regressions.revisions import Revisions, TouchedDeployments
 
 __all__ = ["Revisions", "TouchedDeployments", "find_regressions"]
@@ -31,7 +37,7 @@ def find_regressions(
     raise_regressions(revisions, results)
     findings = [*reported, *(finding for result in results for finding in result.findings)]
     lost = LostConnections(revisions, findings)
-    problems = [*invalid_documents(revisions)]
+    problems = [*invalid_documents(revisions), *missing_resources(revisions)]
     # The projects must be read again, so look at them only if something has disappeared.
     if lost.has_candidates or revisions.has_lost_broker() or any(refusal_in(found.phrase) for found in findings):
         problems += refused_projects(revisions, {problem.file for problem in problems})

@@ -22,7 +22,8 @@ _IMAGE: Final = re.compile(r"""\b(?:image|repository|newName)["']? *[:=] *["']?[
 #: A text that may give a host name to something that momlint does not read.
 _NAME_SOURCE: Final = re.compile(
     r"""(?mx)
-    ^\ *kind:\ *(?:Service|ServiceEntry|ServiceImport|Endpoints|EndpointSlice|Helm\w+|Application(?:Set)?)\b
+    ^\ *kind:\ *(?:Service|ServiceEntry|ServiceImport|Endpoints|EndpointSlice|Helm\w+|Kustomization)\b
+    | ^\ *kind:\ *Application(?:Set)?\b
     | \b(?:externalName|hostAliases|dnsConfig|extra_hosts|external_links|network_mode|dns|hosts|chart|helmCharts)\ *:.*
     | \bexternal\ *:\ *(?:true|$)
     | ^include\ *:

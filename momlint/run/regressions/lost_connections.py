@@ -20,6 +20,7 @@ from momlint.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.checks.certainty import graded
 from momlint.findings import Finding, Problem, Related, Span
 from momlint.formats.guesses import Guess, GuessKind
+from momlint.formats.kubernetes import KUSTOMIZATIONS
 from momlint.formats.model import Project, Service
 from momlint.inputs.addresses.endpoints import names_on_networks
 from momlint.inputs.clients.reading import Running, applications_of
@@ -70,10 +71,15 @@ class LostConnections:
         self._answered: set[PeerKey] = set()
         #: The new deployment of each link whose address leads to no broker.
         self._unanswered: dict[PeerKey, Deployment] = {}
+        #: The files that each kustomization with brokers applied in the base.
+        self._applied: dict[str, set[str]] = defaultdict(set)
+        for package in (package for unit in revisions.old.units for package in unit.packages):
+            if os.path.basename(package.file) in KUSTOMIZATIONS:
+                self._applied[package.file].update(file for file in package.files if file != package.file)
         for unit in revisions.new.units:
-            for client in _clients_of(unit):
-                self._sessions[client.id] = max(self._sessions[client.id], len(_answered_sessions(client)))
-                self._answered.update(key for _, key, _ in client.reaches if key)
+            for package, clients in unit.clients:
+                for client in clients:
+                    self._add_client(package, client)
             for key, resolution in unit.peers:
                 if resolution.targets or resolution.kind == "declared":
                     self._answered.add(key)
@@ -100,6 +106,20 @@ class LostConnections:
                     losses[outcome.broker_at].setdefault((outcome.at, outcome.caller), outcome)
         yield from (_fault([*own.values()]) for own in losses.values())
         yield from notes.values()
+
+    def _add_client(self, package: Package, client: DeployedClient) -> None:
+        """Record what a client of the work tree reaches.
+
+        A broker that its kustomization no longer lists has become a project of its own, which nothing applies.
+        """
+        applied, sessions = self._applied.get(package.file, ()), set()
+        for session, key, resolution in client.reaches:
+            project = resolution.targets[0].rpartition("#")[0] if resolution.targets else ""
+            is_dropped = project in applied and project not in package.files
+            if key and not (is_dropped and not self._revisions.additions.may_supply_names):
+                sessions.add(session)
+                self._answered.add(key)
+        self._sessions[client.id] = max(self._sessions[client.id], len(sessions))
 
     def _may_have_lost(self, unit: Deployment) -> bool:
         if any(resolution.targets and self._is_lost_link(key) for key, resolution in unit.peers):
@@ -236,8 +256,12 @@ class LostConnections:
         brokers = ((target, variant) for target in targets for _, variant in homes)
         if not self._new_brokers.isdisjoint(brokers):
             return False  # The broker still runs, and has only lost the name.
-        name = service_of(address.host, "")[0]
-        return all(self._holders[host] <= self._old_holders[host] - homes for host in (address.host, name))
+        dropped = self._applied.get(targets[0].rpartition("#")[0], ())
+        for host in (address.host, service_of(address.host, "")[0]):
+            takers = self._holders[host] - (self._old_holders[host] - homes)
+            if any(file not in dropped for file, _ in takers):
+                return False
+        return True
 
     @cached_property
     def _new_brokers(self) -> set[tuple[str, str]]:

@@ -5,6 +5,7 @@ Without a base, such a file is only a gap, because it may be a template or a dra
 
 from __future__ import annotations
 
+import os
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
@@ -13,16 +14,18 @@ from typing import Final
 
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import phrase, phrases_in, reason_of
+from momlint.base.spelling import is_slip
 from momlint.checks.certainty import graded
 from momlint.findings import Problem, Span
+from momlint.formats.kubernetes import KUSTOMIZATIONS
 from momlint.formats.model import Project
 from momlint.inputs.model import real_place
 from momlint.lint.results import FileResult
-from momlint.run.regressions.revisions import Revisions
+from momlint.run.regressions.revisions import Revisions, TouchedDeployments
 from momlint.source.decoding import Text
 from momlint.source.gaps import Gap
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, PackagingFile, folder_of
+from momlint.source.values import Invalid, PackagingFile, Scalar, folder_of, join
 
 #: The start of an expression that another tool replaces before the file is used.
 _TEMPLATE: Final = re.compile(r"\{\{|\{%|<%|^\s*\$")
@@ -49,6 +52,38 @@ def invalid_documents(revisions: Revisions) -> Iterator[Problem]:
         old_text = old.text_of(file)
         if old_text and _syntax_error(file, old_text, has_unique_keys=is_compose) is None:
             yield _refusal(file, error.at.span, error.why, "")
+
+
+def missing_resources(revisions: Revisions) -> Iterator[Problem]:
+    """Yield each entry of a kustomization whose file the change deletes, or whose name it misspells.
+
+    Any other absent file may be generated, and so may one that Git now ignores.
+    """
+    if any(os.path.basename(file) == ".gitignore" for file in revisions.edited):
+        return
+    for file in sorted(revisions.old.files):
+        entries = _resources(file, revisions.new) if os.path.basename(file) in KUSTOMIZATIONS else []
+        missing = [entry for entry in entries if not os.path.lexists(join(folder_of(file), entry.value))]
+        if not missing:
+            continue
+        old_entries = [entry.value for entry in _resources(file, revisions.old)]
+        with revisions.old.entered():
+            present = {name for name in old_entries if os.path.lexists(join(folder_of(file), name))}
+        for entry in missing:
+            if entry.value in present or (
+                entry.value not in old_entries and any(is_slip(entry.value, name) for name in present)
+            ):
+                yield _refusal(file, entry.span, phrase("file-missing", file=f"`{entry.value}`"), "")
+
+
+def _resources(file: str, revision: TouchedDeployments) -> list[Scalar]:
+    """Return the resources, bases and components that a kustomization lists."""
+    text = revision.text_of(file)
+    try:
+        bodies = parse(PackagingFile(file, text, folder_of(file)), unique_keys=False) if text else []
+        return [entry for body in bodies for key in ("resources", "bases", "components") for entry in body.scalars(key)]
+    except Invalid:
+        return []  # `invalid_documents` reports the syntax.
 
 
 def refused_projects(revisions: Revisions, reported: Collection[str | None]) -> Iterator[Problem]:
