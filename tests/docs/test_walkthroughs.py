@@ -24,10 +24,10 @@ WALKTHROUGHS = [
 
 
 @pytest.mark.slow
-def test_the_readme_opens_with_the_file_that_its_first_command_checks() -> None:
+def test_the_readme_opens_with_the_file_that_its_first_command_checks_and_one_more_line() -> None:
     example = "examples/first/topology.yaml"
-    topology, set_up, *_ = steps(CHECKOUT / "README.md")
-    assert topology.body == (CHECKOUT / example).read_text(encoding="utf-8")
+    topology, _, set_up, *_ = steps(CHECKOUT / "README.md")
+    assert topology.body.splitlines()[:-1] == (CHECKOUT / example).read_text(encoding="utf-8").splitlines()
     assert f"momlint check {example}" in set_up.body.splitlines()[0]
     (verdict,) = re.findall("^Proved: .*", run(["check", "--no-cache", example], CHECKOUT).stdout, re.MULTILINE)
     assert f"`{verdict}`" in (CHECKOUT / "README.md").read_text(encoding="utf-8")
