@@ -21,6 +21,7 @@ import subprocess
 import sys
 import tempfile
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 
 from momlint.base.old_files import is_old
@@ -35,7 +36,16 @@ from momlint.run.checking import Run
 def git(*arguments: str) -> str:
     """Run Git in the current folder, without hooks, and return its output."""
     command = ["git", "-c", f"core.hooksPath={os.devnull}", *arguments]
-    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+    return subprocess.run(command, check=True, capture_output=True).stdout.decode(errors="surrogateescape")
+
+
+@contextlib.contextmanager
+def in_temporary_clone(source: Path) -> Iterator[None]:
+    """Enter a temporary clone of a repository. Nothing is checked out yet."""
+    source = source.resolve()
+    with tempfile.TemporaryDirectory() as temporary, contextlib.chdir(temporary):
+        git("clone", "--quiet", "--shared", "--no-checkout", str(source), ".")
+        yield
 
 
 def touched_folders(commit: str, below: str) -> list[str]:
@@ -68,9 +78,8 @@ def main() -> None:
     parser.add_argument("--last", default="HEAD", help="the newest commit")
     parser.add_argument("--below", default=".", help="replay only the commits and files in this folder")
     options = parser.parse_args()
-    source, counts = options.repository.resolve(), Counter[Severity]()
-    with tempfile.TemporaryDirectory() as temporary, contextlib.chdir(temporary):
-        git("clone", "--quiet", "--shared", "--no-checkout", str(source), ".")
+    counts = Counter[Severity]()
+    with in_temporary_clone(options.repository):
         selection = "--first-parent", "--min-parents=1", f"--max-count={options.commits}", "--reverse"
         commits = git("rev-list", *selection, options.last, "--", options.below).split()
         for commit in commits:

@@ -3,24 +3,19 @@
 from __future__ import annotations
 
 import gc
-import json
-import multiprocessing
-import os
 import shutil
 import tempfile
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+from bench.accuracy.forked import Finding, check_in_fork, place_of
 from bench.accuracy.ordinary.edits import Edit
 from bench.accuracy.ordinary.lines import read_text, write_text
 from momlint.cli import main
 
 OUTCOMES = ("fails", "warns", "passes", "no report")
-_MAX_SECONDS = 600
-
-Finding = dict[str, Any]
 
 
 class Result(NamedTuple):
@@ -33,20 +28,20 @@ class Result(NamedTuple):
 def results_of(checkout: Path, edits: Iterable[Edit], base: str | None = None) -> Iterator[tuple[Edit, Result]]:
     """Yield the result of each edit, also compared with the Git revision `base`. The checkout itself is only read."""
     with tempfile.TemporaryDirectory() as folder:
-        report = Path(folder, "report.json")
-        options = ["--format", "json", "--output", str(report), "--no-cache", "--allow-empty", "--quiet", "-j", "1"]
+        options = ["--no-cache", "--allow-empty", "--quiet", "-j", "1"]
         options += ["--engine", "graph"]  # z3 only confirms results, and its threads do not survive a fork.
         if any(checkout.rglob("Chart.yaml")):
             options.append("--render")
         copy = shutil.copytree(checkout, Path(folder, "copy", checkout.resolve().name), symlinks=True)
-        main(["check", str(checkout.resolve()), *options])  # Load the code that this checkout needs.
+        # Load the code that this checkout needs.
+        main(["check", str(checkout.resolve()), *options, "--format", "json", "--output", f"{folder}/report.json"])
         gc.freeze()
-        before = _findings(copy, options, report)
+        before = check_in_fork(copy, options).findings
         if base:
             options += ["--base", base]
         for edit in edits:
             with applied(edit, copy):
-                after = _findings(copy, options, report)
+                after = check_in_fork(copy, options).findings
             yield edit, compare(before, after)
 
 
@@ -79,24 +74,4 @@ def compare(before: list[Finding] | None, after: list[Finding] | None) -> Result
 
 
 def _identity(finding: Finding) -> tuple[str, str, str, int]:
-    line = finding["span"]["start"]["line"] if finding.get("span") else 0
-    return finding["severity"], finding["code"], finding["file"], line
-
-
-def _findings(folder: Path, options: list[str], report: Path) -> list[Finding] | None:
-    """Return the findings in a folder, or None if the check crashes or takes too long."""
-    report.unlink(missing_ok=True)
-    process = multiprocessing.get_context("fork").Process(target=_check, args=(folder, options))
-    process.start()
-    process.join(_MAX_SECONDS)
-    process.kill()
-    process.join()
-    if process.exitcode or not report.exists():
-        return None
-    return list(json.loads(report.read_text(encoding="utf-8"))["findings"])
-
-
-def _check(folder: Path, options: list[str]) -> None:
-    os.chdir(folder)
-    gc.disable()
-    main(["check", ".", *options])
+    return finding["severity"], *place_of(finding)

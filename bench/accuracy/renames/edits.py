@@ -13,11 +13,9 @@ first two lines, in a random order, on which such a name takes effect. Repositor
 from __future__ import annotations
 
 import argparse
-import contextlib
 import csv
 import re
 import statistics
-import tempfile
 import time
 from collections import Counter
 from collections.abc import Mapping
@@ -26,7 +24,7 @@ from typing import Any
 from unittest.mock import patch
 
 from bench.accuracy.renames.replay import check_out
-from bench.accuracy.replay_changes import git
+from bench.accuracy.replay_changes import git, in_temporary_clone
 from momlint.findings import OWN_FAULT
 from momlint.lint import FileResult
 from momlint.run.arguments import Arguments
@@ -77,9 +75,7 @@ def main() -> None:
     options = parser.parse_args()
     results = []
     for row in csv.DictReader(options.table.read_text(encoding="utf-8").splitlines(), delimiter="\t"):
-        source = (options.folder / row["repository"]).resolve()
-        with tempfile.TemporaryDirectory() as temporary, contextlib.chdir(temporary):
-            git("clone", "--quiet", "--shared", "--no-checkout", str(source), ".")
+        with in_temporary_clone(options.folder / row["repository"]):
             check_out(row["commit"])
             results.append(results_of(row))
         print(

@@ -11,15 +11,13 @@ histories.tsv lists the replays of docs/accuracy.md, which use ``--commits 400``
 from __future__ import annotations
 
 import argparse
-import contextlib
 import os
 import sys
-import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from subprocess import CalledProcessError
 
-from bench.accuracy.replay_changes import git
+from bench.accuracy.replay_changes import git, in_temporary_clone
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE
 from momlint.base.errors import UsageError
 from momlint.base.old_files import is_old, old_name, plain_name
@@ -84,8 +82,7 @@ def findings_of(commit: str, read_blob: ReadBlob) -> list[Finding]:
 
 def replay(source: Path, last: str, count: int) -> Iterator[str]:
     """Yield a line for each finding and each unreadable commit, and then the totals."""
-    with tempfile.TemporaryDirectory() as temporary, contextlib.chdir(temporary):
-        git("clone", "--quiet", "--shared", "--no-checkout", str(source), ".")
+    with in_temporary_clone(source):
         commits = git("rev-list", "--first-parent", "--min-parents=1", f"--max-count={count}", last).split()
         replacing = 0
         with blob_reader(GitRepository(Path.cwd()), last, MAX_BYTES) as read_blob:
