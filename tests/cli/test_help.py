@@ -74,3 +74,8 @@ def test_the_everyday_options_come_first(run) -> None:
     text = run("check", "--help").out
     assert re.findall(r"(?m)^(\w.*):$", text)[:3] == ["Arguments", "Everyday options", "Inputs"]
     assert text.index("--select") < text.index("Inputs:") < text.index("--spark")
+
+
+@pytest.mark.parametrize("command", ["trace", "why", "diff", "view"])
+def test_the_brief_help_shows_both_names_of_a_scenario(run, command):
+    assert "--colour, --scenario NAME" in run(command, "-h").out
