@@ -30,16 +30,34 @@ def is_settings(file: str) -> bool:
     return suffix_of(file) in word_lists()["settings"]
 
 
+def is_markup(file: str) -> bool:
+    """Return whether a file has settings in XML."""
+    return suffix_of(file) in word_lists()["markup"]
+
+
 def is_scanned(path: str) -> bool:
     """Return whether a path below a checked folder holds the code or the settings of a service."""
     lists, suffix = word_lists(), suffix_of(path)
-    if not any(suffix in lists[syntax] for syntax in ("settings", "hash_comments", "slash_comments")):
+    has_syntax = any(suffix in lists[syntax] for syntax in ("settings", "hash_comments", "slash_comments"))
+    return has_syntax and not is_sample(path)
+
+
+def is_address_file(path: str) -> bool:
+    """Return whether such a path may hold the address of a deployed broker. Editors and builds have their own."""
+    if not (is_scanned(path) or (is_markup(path) and not is_sample(path))):
         return False
+    *folders, name = path.lower().split("/")
+    is_hidden = any(folder.startswith(".") and folder not in (".docker", ".env") for folder in folders)
+    return not is_hidden and name.lstrip(".").partition(".")[0] not in word_lists()["build_settings"]
+
+
+def is_sample(path: str) -> bool:
+    """Return whether such a path belongs to documentation, a test, a sample or another project."""
     *folders, name = path.split("/")
-    stem = name.removesuffix(suffix)
+    stem = name.removesuffix(suffix_of(path))
     if any(map(_is_unused, folders)) or "/bin/Debug/" in path or "/bin/Release/" in path:
-        return False
-    return not _is_test(stem) and lists["unused_files"].isdisjoint(stem.replace("-", ".").split("."))
+        return True
+    return _is_test(stem) or not word_lists()["unused_files"].isdisjoint(stem.replace("-", ".").split("."))
 
 
 @lru_cache(maxsize=4096)

@@ -109,10 +109,13 @@ def replacements_in(file: str, old_lines: Sequence[str], new_lines: Sequence[str
 def showing_only(spans: Sequence[Span], file: str, lines: Sequence[str]) -> SourceLines:
     """Return a file's lines with the other literals beside some spans marked as secret. No reader knows their role."""
     text, ranges = Text("\n".join(lines)), []
+    by_line = defaultdict(list)
+    for span in spans:
+        by_line[span.start.line].append(span)
     for literal in literals_in(text.text, suffix_of(file)):
         offsets = literal.start, literal.start + len(literal.value)
         start, end = text.span(*offsets)
-        beside = [span for span in spans if start.line <= span.start.line <= end.line]
+        beside = [span for line in range(start.line, end.line + 1) for span in by_line.get(line, ())]
         if literal.value and beside and not any(start < span.end and span.start < end for span in beside):
             ranges.append(offsets)
     return SourceLines(lines, credentials_of(lines) | FileCredentials(ranges))

@@ -1,6 +1,6 @@
 """Finds the string literals of code and the values of settings, each with the text that leads to it.
 
-Neither scanner parses its language, so both accept templates and files with syntax errors.
+No scanner parses its language, so all accept templates and files with syntax errors.
 """
 
 from __future__ import annotations
@@ -35,6 +35,10 @@ _SETTING: Final = re.compile(
     r"|(?P<open>[\[{])|(?P<close>[\]}])"
 )
 _SECTION: Final = re.compile(r"\s*\[+([\w.-]+)\]+\s*")
+_ELEMENT: Final = re.compile(
+    r"<!--.*?(?:-->|\Z)|<(?P<close>/)?(?P<tag>[\w.:-]++)(?P<attributes>[^<>]*+)>(?P<text>[^<]*+)", re.DOTALL
+)
+_ATTRIBUTE: Final = re.compile(r"""(?<![\w.:-])([\w.:-]++)\s*=\s*(?:"([^"]*)"|'([^']*)')""")
 
 
 class Literal(NamedTuple):
@@ -67,6 +71,8 @@ class _Bracket:
 
 def literals_in(text: str, suffix: str) -> Iterator[Literal]:
     """Yield the literals of a text whose lines end with line feeds."""
+    if suffix in word_lists()["markup"]:
+        return _markup(text)
     return _settings(text) if suffix in word_lists()["settings"] else _code(text, suffix)
 
 
@@ -97,6 +103,26 @@ def _code(text: str, suffix: str) -> Iterator[Literal]:
             if kind == "comma" and bracket.is_call:
                 bracket.position += 1
                 bracket.previous = key
+
+
+def _markup(text: str) -> Iterator[Literal]:
+    """Yield the attributes and texts of XML. In ``<add key="Host" value="bus"/>``, the key is ``Host``."""
+    tags: list[str] = []
+    for element in _ELEMENT.finditer(text):
+        if element["close"]:
+            del tags[-1:]
+        elif element["tag"]:
+            attributes = {match[1]: match for match in _ATTRIBUTE.finditer(text, *element.span("attributes"))}
+            label = attributes.get("key") or attributes.get("name")
+            keys = (*tags[-_MAX_DEPTH:], (label and (label[2] or label[3])) or element["tag"].rpartition(":")[2])
+            for name, match in attributes.items():
+                group = 3 if match[2] is None else 2
+                yield Literal(match[group], match.start(group), keys if name == "value" else (*keys, name))
+            if not element["attributes"].endswith("/"):
+                tags.append(keys[-1])
+                if value := element["text"].strip():
+                    start = element.start("text") + element["text"].index(value)
+                    yield Literal(value, start, keys[:-1] if keys[-1] == "value" and tags[1:] else keys)
 
 
 def _settings(text: str) -> Iterator[Literal]:

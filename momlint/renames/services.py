@@ -31,9 +31,10 @@ class Service(NamedTuple):
             return True
         if not (self.workloads or other.workloads):
             return self == other
-        return not self._labels().isdisjoint(other._labels())
+        return not self.labels().isdisjoint(other.labels())
 
-    def _labels(self) -> set[str]:
+    def labels(self) -> set[str]:
+        """Return its names, without separators and without the words that many services have."""
         names = {*self.workloads, *self.images} or {posixpath.basename(self.folder)}
         return {re.sub(r"[\W_]|service|deployment", "", name.lower()) for name in names} - {""}
 

@@ -33,6 +33,7 @@ from momlint.lint.versions import FileVersions
 from momlint.run.affected import is_within, may_supply_values
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.base_copy import BaseCopy, text_of
+from momlint.run.connections import ConnectionCheck
 from momlint.run.edited_files import EditedFiles, edited_files, relative_name
 from momlint.run.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
 from momlint.run.moves import files_at, former_paths, moved_files
@@ -83,7 +84,8 @@ class BaseComparison:
         if named_inputs or any(map(may_supply_values, self.arguments.paths)):
             return True
         with paused(), blob_reader(self._repository, self._ref, options.max_bytes) as self._read_blob:
-            return bool(self._rename_check(set(), options).replacements)
+            renames = self._rename_check(set(), options)
+            return bool(renames.replacements) or ConnectionCheck(renames, {}, options).edits_address
 
     def explains(self, failure: str) -> bool:
         """Return whether a failure only says that a path has lost its inputs."""
@@ -131,8 +133,12 @@ class BaseComparison:
         versions = FileVersions(partial(self._text_of, options.workspace()))
         with paused():
             renamed = guarded(partial(self._find_renames, results, options), self.arguments.paths[0], options)
-        own.findings += renamed.findings
-        results.append(replace(renamed, findings=[]))
+            assert self._renames is not None
+            connections = ConnectionCheck(self._renames, self._kinds, options)
+            broken = guarded(partial(connections.check, self._copy), self.arguments.paths[0], options)
+        for found in (renamed, broken):
+            own.findings += found.findings
+            results.append(replace(found, findings=[]))
         if self._effects is not None and self._effects.old_units:
             lost = guarded(partial(self._find_regressions, results, options), min(self._edited), options)
             own.findings += lost.findings
@@ -140,6 +146,7 @@ class BaseComparison:
             results.append(replace(lost, findings=[], suppressions={}))
         own.findings = [_selected(finding, versions, options) for finding in own.findings]
         own.findings = [finding for finding in own.findings if not versions.has_new_comment(finding)]
+        own.findings = connections.without_repeats(own.findings, results)
         own.inputs = tuple({finding.file for finding in own.findings})
         own.proof = Proof(
             assumed={BASE_RUNS: 0},

@@ -33,29 +33,36 @@ class RenameCheck:
         read: Callable[[str], Text | None],
         options: Options,
     ) -> None:
-        self._edited, self._arguments, self._used, self._read, self._options = edited, arguments, used, read, options
+        self.edited, self._arguments, self.used, self._read, self._options = edited, arguments, used, read, options
         self._paths = [os.curdir] if arguments.changed else arguments.paths
         self._workspace = options.workspace()._replace(folders=tuple(self._paths))
+        self._differs: dict[str, bool] = {}
 
     @cached_property
     def replacements(self) -> list[Replacement]:
         """Return the replaced mentions in the edited and moved files."""
-        edited, old_files = self._edited, self._edited.old_files
+        replacements: list[Replacement] = []
+        for file, origin in sorted(self.origins(is_scanned).items()):
+            replacements += replacements_in(file, self.lines(old_name(origin)), self.lines(file))
+        return replacements
+
+    def origins(self, is_wanted: Callable[[str], bool]) -> dict[str, str]:
+        """Return the edited and moved files among those that are `scanned`, each with its name at the base."""
+        edited, old_files = self.edited, self.edited.old_files
         differing, added = edited.modified | edited.unhashed, edited.present - old_files.keys()
         if self._arguments.changed:
             differing, added = files_at(self._arguments.paths, differing), files_at(self._arguments.paths, added)
-        origins = moved_files(self._scanned(added), old_files.keys() - edited.present, self._read)
-        for file in self._scanned(differing):
-            if not has_content(file, old_files[file], self._options.max_bytes):
+        origins = moved_files(self.scanned(added, is_wanted), old_files.keys() - edited.present, self._read)
+        for file in self.scanned(differing, is_wanted):
+            if file not in self._differs:
+                self._differs[file] = not has_content(file, old_files[file], self._options.max_bytes)
+            if self._differs[file]:
                 origins[file] = file
-        replacements: list[Replacement] = []
-        for file, origin in sorted(origins.items()):
-            replacements += replacements_in(file, self._lines(old_name(origin)), self._lines(file))
-        return replacements
+        return origins
 
     def check(self, units: Sequence[Unit], results: Sequence[FileResult]) -> FileResult:
         """Report the replacements that only one service makes. `results` have the requirements of the `units`."""
-        return self._workspace.in_time(partial(self._check, units, results), len(self._edited.present))
+        return self._workspace.in_time(partial(self._check, units, results), len(self.edited.present))
 
     def _check(self, units: Sequence[Unit], results: Sequence[FileResult]) -> FileResult:
         if not (replacements := self.replacements):
@@ -65,10 +72,10 @@ class RenameCheck:
 
         names = {name for old, mention in replacements for name in (old, mention.name)}
         mentions: list[NameMention] = []
-        for file in self._scanned(self._edited.present):
+        for file in self.scanned(self.edited.present, is_scanned):
             if (text := self._read(file)) and may_mention(file, text.text, names):
                 mentions += mentions_in(file, text.lines)
-        deployed = DeployedNames(units, self._options.workspace(), self._edited.present)
+        deployed = DeployedNames(units, self._options.workspace(), self.edited.present)
         own = FileResult()
         for rename in one_sided_renames(replacements, mentions, deployed):
             required = (result.proof.requirements for result in results if result.name in rename.deployments)
@@ -78,18 +85,28 @@ class RenameCheck:
         places = [(finding.file, finding.span) for finding in own.findings]
         places += ((finding.related[0].file, finding.related[0].span) for finding in own.findings)
         for file in {file for file, _ in places}:
-            own.sources[file] = showing_only([span for name, span in places if name == file], file, self._lines(file))
+            own.sources[file] = showing_only([span for name, span in places if name == file], file, self.lines(file))
         return own
 
-    def _scanned(self, files: Collection[str]) -> Iterator[str]:
+    def scanned(self, files: Collection[str], is_wanted: Callable[[str], bool]) -> Iterator[str]:
+        """Yield the files of the run whose path below a checked folder `is_wanted`."""
         for file in sorted(files):
             names = [name for path in self._paths if (name := path_below(file, path))]
-            is_wanted = (
-                any(map(is_scanned, names)) if names else file in self._used and is_scanned(os.path.basename(file))
-            )
-            if is_wanted and not (self._workspace.excludes(file) or self._workspace.is_test_data(file)):
+            if not names and file in self.used:
+                names = [os.path.basename(file)]
+            if any(map(is_wanted, names)) and not self.is_left_out(file):
                 yield file
 
-    def _lines(self, file: str) -> Sequence[str]:
+    def checked_name(self, file: str) -> str:
+        """Return the shortest path of a file below a checked folder, or else its name."""
+        names = [name for path in self._paths if (name := path_below(file, path))]
+        return min(names, key=len, default=os.path.basename(file))
+
+    def is_left_out(self, file: str) -> bool:
+        """Return whether a file is excluded, or lies in test data."""
+        return self._workspace.excludes(file) or self._workspace.is_test_data(file)
+
+    def lines(self, file: str) -> Sequence[str]:
+        """Return the lines of a file, which may have an `old_name`. A missing file has none."""
         text = self._read(file)
         return text.lines if text else ()

@@ -96,3 +96,4 @@ MOM838: W impossible-replication
 MOM840: W ignored-setting
 MOM849: W separate-replicas
 MOM850: W renamed-on-one-side
+MOM854: E connection-broken

@@ -13,14 +13,14 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.loading import load
-from momlint.base.read_cache import caching
+from momlint.base.read_cache import Parsed, caching
 from momlint.base.variable_scopes import variables_for
 from momlint.formats.model import Project
 from momlint.formats.registry import FORMATS
 from momlint.formats.scripts.containers import evaluate_containers
 from momlint.inputs.model import Package, Workspace, attempt_files
 from momlint.inputs.packagings import known_products
-from momlint.inputs.reading.brokers import access_to, read_projects
+from momlint.inputs.reading.brokers import PROJECTS, access_to, read_projects
 from momlint.inputs.reading.fingerprints import fingerprint
 from momlint.inputs.reading.scoped_reading import read_scoped, variables_of
 from momlint.inputs.reading.sealing import keep_for_check
@@ -33,10 +33,17 @@ class _Read(NamedTuple):
     failed: list[tuple[str, ...]]
 
 
-def read_packages(kinds: Mapping[str, str], workspace: Workspace) -> dict[Package, Project | None]:
+#: The packages of each batch that was read in full. `PROJECTS` has their projects.
+_BATCHES: Parsed[tuple[Package, ...]] = Parsed()
+
+
+def read_packages(
+    kinds: Mapping[str, str], workspace: Workspace, *, reuse: bool = False
+) -> dict[Package, Project | None]:
     """Return the projects in the packaging files of `kinds`. A file that cannot be read maps to None.
 
     A project is omitted if a project of another format covers its main file, as a container covers its entrypoint.
+    With `reuse`, a batch that this run has already read gives the same projects, which the caller must not modify.
     """
     batches: dict[tuple[str, str], list[str]] = defaultdict(list)
     for file, kind in kinds.items():
@@ -44,7 +51,12 @@ def read_packages(kinds: Mapping[str, str], workspace: Workspace) -> dict[Packag
             batches[kind, "" if FORMATS[kind].joins_roots else workspace.root_of(file)].append(file)
     projects: dict[Package, Project | None] = {}
     for (kind, _), files in batches.items():
-        projects.update(_read(kind, files, workspace))
+        known = _BATCHES.get((kind, *files), workspace) if reuse else None
+        read = {package: PROJECTS.get(package, workspace) for package in known or ()}
+        if known is None or not all(read.values()):
+            read = dict(_read(kind, files, workspace))
+            _BATCHES.put((kind, *files), workspace, tuple(read))
+        projects.update(read)
     # The formats whose projects cover each file.
     covering: dict[str, set[str]] = defaultdict(set)
     for package, project in projects.items():

@@ -135,7 +135,7 @@ class LostConnections:
     @cached_property
     def _cited(self) -> set[tuple[str, int]]:
         """Return the lines that a fault in a connection already cites."""
-        faults = (finding for finding in self._findings if finding.code in ("MOM808", "MOM851"))
+        faults = (finding for finding in self._findings if finding.code in ("MOM808", "MOM854"))
         return {_line_of(place) for fault in faults for place in places_of(fault)}
 
     @cached_property

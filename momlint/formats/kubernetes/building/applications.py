@@ -75,6 +75,7 @@ def add_applications(
     name_services(running, (service.name for service in project.services))
     connect(cluster, running, ())
     project.services += running.values()
+    project.objects = [*project.objects, *(resource for resource in own if resource.kind in ("Service", *WORKLOADS))]
     project.scalers, project.stopped = [*project.scalers, *scalers], [*project.stopped, *stopped]
 
 

@@ -52,6 +52,7 @@ def assemble(
 
         cluster = with_derived_charts(cluster)
     project.custom_resources = [_custom(resource) for resource in cluster.resources if resource.operator]
+    project.objects = cluster.of_kind("Service", *WORKLOADS)
     _add_pods(cluster)
     coverage = ManifestCoverage(cluster)
     services = _start(cluster, cluster.pods, coverage)

@@ -279,6 +279,7 @@ def absorb(project: Project, others: Sequence[Project]) -> None:
         project.unread += other.unread
     members = (project, *others)
     project.scalers = [scaler for member in members for scaler in member.scalers]
+    project.objects = [resource for member in members for resource in member.objects]
     project.stopped = [service for member in members for service in member.stopped]
     if not project.broker_services:  # Grouping has chosen the policies of a broker.
         project.policies = [*dict.fromkeys(policy for member in members for policy in member.policies)]

@@ -1,0 +1,112 @@
+"""Finds the lines that a change adds and removes, so that a finding can point at the edit."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cache, cached_property
+from typing import NamedTuple
+
+from momlint.base.old_files import old_name
+from momlint.findings import Position, Span
+
+
+class Place(NamedTuple):
+    """A location in a file that the user edits."""
+
+    file: str
+    span: Span
+
+    @property
+    def line(self) -> tuple[str, int]:
+        """Return the file and the first line."""
+        return self.file, self.span.start.line
+
+
+class EditedLines(NamedTuple):
+    """The lines that only one version of a file has, by their number in that version."""
+
+    removed: Mapping[int, str]
+    added: Mapping[int, str]
+
+
+class Edits:
+    """The edits of some `files`. `lines_of` takes a name or an `old_name`."""
+
+    def __init__(self, files: Collection[str], lines_of: Callable[[str], Sequence[str]]) -> None:
+        self.files, self._lines_of = files, lines_of
+        self.of = cache(self._compare)
+
+    def touches(self, place: Place) -> bool:
+        """Return whether the first line of a place is new."""
+        return place.span.start.line in self.of(place.file).added
+
+    def locate(self, places: Sequence[Place], files: Iterable[str], new_word: str = "", old_word: str = "") -> Place:
+        """Return the edit behind a value that one of some `places` has, possibly through a variable or a template.
+
+        If none of them is edited, it is the line of `files` that gains `new_word`, or else that loses `old_word`.
+        """
+        for place in places:
+            if self.touches(place):
+                return place
+        edited = sorted({file for file in files if file in self.files})
+        for file in edited:
+            for span in _spans_of(new_word, self.of(file).added):
+                return Place(file, span)
+        for file in edited:
+            for span in _spans_of(old_word, self.of(file).removed):
+                return Place(old_name(file), span)
+        return places[0]
+
+    def first_in(self, files: Iterable[str], place: Place) -> Place:
+        """Return a place if it is edited, and else the first line that some files gain or lose."""
+        for file in [] if self.touches(place) else sorted({*files, place.file}):
+            lines = self.of(file)
+            for name, edited in ((file, lines.added), (old_name(file), lines.removed)):
+                for number, line in edited.items():
+                    start = Position(number, len(line) - len(line.lstrip()) + 1)
+                    return Place(name, Span(start, start))
+        return place
+
+    def adds_elsewhere(self, word: str, edit: Place) -> bool:
+        """Return whether the change adds a word on another line than that of an `edit`."""
+        lines = self._added_words.get(max(re.split(r"[^\w-]", word.lower()), key=len), ())
+        return any(line != edit.line and word.lower() in self.of(line[0]).added[line[1]].lower() for line in lines)
+
+    @cached_property
+    def _added_words(self) -> Mapping[str, list[tuple[str, int]]]:
+        """Index the added lines by their words. Comments do not count."""
+        index: dict[str, list[tuple[str, int]]] = {}
+        for file in self.files:
+            lines = self.of(file)
+            for number, line in lines.added.items():
+                if not line.lstrip().startswith(("#", "//")):
+                    for word in set(re.findall(r"[\w-]+", line.lower())):
+                        index.setdefault(word, []).append((file, number))
+        return index
+
+    def _compare(self, file: str) -> EditedLines:
+        if file not in self.files:
+            return EditedLines({}, {})
+        old, new = self._lines_of(old_name(file)), self._lines_of(file)
+        start, end, shortest = 0, 0, min(len(old), len(new))
+        while start < shortest and old[start] == new[start]:
+            start += 1
+        while end < shortest - start and old[-1 - end] == new[-1 - end]:
+            end += 1
+        old, new = old[start : len(old) - end], new[start : len(new) - end]
+        return EditedLines(_surplus(old, new, start), _surplus(new, old, start))
+
+
+def _surplus(lines: Sequence[str], others: Sequence[str], skipped: int) -> dict[int, str]:
+    """Return the lines that occur more often than in the `others`. Unlike a diff, this takes linear time."""
+    surplus = Counter(lines) - Counter(others)
+    return {number: line for number, line in enumerate(lines, skipped + 1) if line in surplus}
+
+
+def _spans_of(word: str, lines: Mapping[int, str]) -> Iterator[Span]:
+    for number, line in lines.items() if word else ():
+        match = word.lower() in line.lower() and re.search(rf"(?i)(?<![\w-]){re.escape(word)}(?![\w-])", line)
+        if match:
+            yield Span(Position(number, match.start() + 1), Position(number, match.end() + 1))

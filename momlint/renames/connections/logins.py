@@ -1,0 +1,59 @@
+"""Describes the passwords that a server demands."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from momlint.network.passwords import Password, PlainPassword
+from momlint.products.applications.keys import read_key
+from momlint.renames.connections.addresses import WrittenAddress
+from momlint.renames.connections.edits import Place
+from momlint.renames.connections.sites import Server
+from momlint.source.template_variables import unknown_names
+
+
+class Login(NamedTuple):
+    """A password of a server. Only a reader knows its `user`."""
+
+    user: str | None
+    password: Password
+    place: Place
+
+    @property
+    def text(self) -> str:
+        """Return the password, unless it is hashed."""
+        return self.password.text if isinstance(self.password, PlainPassword) else ""
+
+    def admits(self, address: WrittenAddress) -> bool:
+        """Return whether an address has this login."""
+        if address.password is None or len({self.user, address.user} - {None}) > 1:
+            return False
+        return bool(self.password.matches(address.password.value))
+
+
+def logins_of(server: Server) -> dict[str, Login]:
+    """Return the logins by user. If no reader shows any, return the passwords in the server's variables by name."""
+    return dict(_users(server)) or dict(_variables(server))
+
+
+def admits_anybody(server: Server) -> bool:
+    """Return whether a server certainly checks no password."""
+    lists = [listener.users or (server.broker and server.broker.users) for listener in server.client_listeners]
+    return bool(lists) and all(users and users.admits_any_user for users in lists)
+
+
+def _users(server: Server) -> Iterator[tuple[str, Login]]:
+    if server.broker is None:
+        return
+    for users in filter(None, (server.broker.users, *(listener.users for listener in server.client_listeners))):
+        for name, user in users.users.items():
+            if user.password is not None and (at := user.at or users.at):
+                yield name, Login(name, user.password, server.place_of(at))
+
+
+def _variables(server: Server) -> Iterator[tuple[str, Login]]:
+    variables = server.container.container.environment if server.container else {}
+    for name, variable in variables.items():
+        if read_key(name).role == "password" and variable.value and not unknown_names(variable.value):
+            yield name, Login(None, PlainPassword(variable.value), server.site.setting(name, variable).place)

@@ -1,0 +1,120 @@
+"""Finds the addresses in a file, and those in the variables, commands and embedded files of a container."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+
+from momlint.products.applications.keys import read_key, words_of
+from momlint.renames import scanning
+from momlint.renames.connections.addresses import Setting, WrittenAddress, addresses_in, variable_key
+from momlint.renames.connections.edits import Place
+from momlint.renames.files import is_markup, is_settings, suffix_of, word_lists
+from momlint.renames.services import Service, with_workloads
+from momlint.source.decoding import Text
+from momlint.source.template_variables import PLACEHOLDER, expand, unknown_names
+
+if TYPE_CHECKING:
+    from momlint.renames.connections.sites import Client
+
+_VARIABLE: Final = re.compile(r"\b[A-Z][A-Z0-9_]{2,}\b")
+
+
+class AddressMention(NamedTuple):
+    """An address, and who has it. Those with the same `slot` are under one key, in whichever revision."""
+
+    address: WrittenAddress
+    slot: Hashable
+    source: Literal["variable", "setting", "code"]
+    service: Service = Service()
+    #: The container that has it, if a site shows that.
+    client: Client | None = None
+
+    @property
+    def host(self) -> str:
+        """Return the host in lower case."""
+        return self.address.host.value
+
+    @property
+    def place(self) -> Place:
+        """Return the location of the host."""
+        return self.address.host.place
+
+
+def mentions_in(file: str, lines: Sequence[str]) -> Iterator[AddressMention]:
+    """Yield the addresses in the lines of a settings file or of code."""
+    text, suffix = Text("\n".join(lines)), suffix_of(file)
+    literals = [*scanning.literals_in(text.text, suffix)]
+    if not (is_settings(file) or is_markup(file)):
+        for address in addresses_in(_code_settings(file, text, literals)):
+            yield AddressMention(address, (file, address.host.group, address.host.key), "code")
+        return
+    owned: dict[Service, list[Setting]] = {}
+    for literal, service in with_workloads(file, literals):
+        place = Place(file, text.span(literal.start, literal.start + len(literal.value)))
+        owned.setdefault(service, []).append(setting_of(literal, place, is_variable=_is_variable(literal, service)))
+    for service, settings in owned.items():
+        for address in addresses_in(settings):
+            slot = file, service.workloads, address.host.group, address.host.key
+            yield AddressMention(address, slot, "setting", service)
+
+
+def setting_of(literal: scanning.Literal, place: Place, *, is_variable: bool = False) -> Setting:
+    """Convert a value of a settings file. A reference to a variable stands for its default."""
+    key = literal.keys[-1] if is_variable else ".".join(literal.keys)
+    value = literal.value.replace("\\:", ":")
+    names = unknown_names(value)
+    return Setting(
+        key=key,
+        value=expand(value, {}) if names else value,
+        place=place,
+        group=literal.document,
+        overridden_by=frozenset(map(variable_key, (key, *names))),
+        has_expression=bool(names),
+    )
+
+
+def settings_in_words(words: Sequence[Setting]) -> Iterator[Setting]:
+    """Yield the values in a command or a script, each under the flag or the name before it."""
+    flag = ""
+    for word in words:
+        for part in re.findall(r"""[^\s"'&|]+""", re.sub(r"(?m)(?:^|\s)#.*", "", word.value)):
+            name, is_assigned, value = part.rstrip(";").partition("=")
+            if is_assigned and "://" not in name:
+                yield word._replace(key=name.removeprefix("-D").lstrip("-"), value=value)
+            elif not part.startswith("-"):
+                yield word._replace(key=flag, value=part.rstrip(";"))
+            flag = part.lstrip("-") if part.startswith("--") and not is_assigned else ""
+
+
+def _is_variable(literal: scanning.Literal, service: Service) -> bool:
+    return bool(service.platform) and literal.keys[-2:-1] in (("env",), ("environment",), ("data",))
+
+
+def _code_settings(file: str, text: Text, literals: Sequence[scanning.Literal]) -> Iterator[Setting]:
+    lists = word_lists()
+    for literal in literals:
+        if not literal.value or re.search(r"\s", literal.value) or PLACEHOLDER.search(literal.value):
+            continue
+        calls = (key for key in literal.keys if key.endswith("("))
+        if not literal.is_whole or any(not lists["other_calls"].isdisjoint(words_of(call)) for call in calls):
+            continue
+        before = f"{' '.join(literal.keys[-2:])} {literal.previous}"
+        yield Setting(
+            key=_code_key(literal),
+            value=literal.value,
+            place=Place(file, text.span(literal.start, literal.start + len(literal.value))),
+            group=literal.keys[:-1],
+            overridden_by=frozenset(map(variable_key, _VARIABLE.findall(before))),
+        )
+
+
+def _code_key(literal: scanning.Literal) -> str:
+    """Return the name before a literal: that of its variable or keyword, of the setting that it replaces, or a call."""
+    if words_of(literal.keys[-1]):
+        return ".".join(words_of(literal.keys[-1])[-3:])
+    if literal.position:
+        return literal.previous if read_key(literal.previous).role and literal.previous[:1] in "\"'" else ""
+    called = words_of(literal.keys[-2])[-2:] if len(literal.keys) > 1 else ()
+    return "host" if not word_lists()["connecting_calls"].isdisjoint(called[-1:]) else ".".join(called)

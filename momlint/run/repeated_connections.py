@@ -1,0 +1,80 @@
+"""Gives one finding for an edit that breaks a connection, although MOM854 and another rule both report it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from momlint.checks.certainty import confirmed
+from momlint.findings import Finding, Severity
+from momlint.lint import FileResult, Options
+from momlint.lint.selection import with_severity
+from momlint.renames.connections.change import BrokenConnection
+from momlint.renames.connections.edits import Place
+
+#: The rules that may report the same connection.
+_CONNECTION_RULES: Final = frozenset(("MOM808", "MOM813", "MOM815", "MOM830", "MOM835"))
+
+
+class _Entry(NamedTuple):
+    """A position in a list of findings."""
+
+    findings: list[Finding]
+    position: int
+
+    @property
+    def finding(self) -> Finding:
+        """Return the finding at the position."""
+        return self.findings[self.position]
+
+
+def without_repeats(
+    breaks: Sequence[BrokenConnection], own: Sequence[Finding], results: Sequence[FileResult], options: Options
+) -> list[Finding]:
+    """Return the `own` findings of a comparison, without those of the `breaks` that another rule reports.
+
+    If that rule only warns about an error, its finding becomes an error, also in the `results`.
+    """
+    kept = [*own]
+    citing = _by_line([kept, *(result.findings for result in results)])
+    by_edit = {broken.edit.line: broken for broken in breaks}
+    repeats, clients = set(), set[str]()
+    for position, finding in enumerate(own):
+        if finding.code != "MOM854" or finding.is_hidden:
+            continue
+        broken = by_edit[Place(*finding.stable_location).line]
+        clients.update(broken.clients)
+        lines = dict.fromkeys(place.line for place in (broken.edit, *broken.places))
+        if others := [entry for line in lines for entry in citing.get(line, ())]:
+            repeats.add(position)
+            is_error = with_severity(finding, options.severities).severity is Severity.ERROR
+            if is_error and all(other.finding.severity is not Severity.ERROR for other in others):
+                others[0].findings[others[0].position] = _as_error(others[0].finding)
+    for position, finding in enumerate(own):
+        if finding.reason == "client-no-longer-checked" and finding.data["client"] in clients:
+            repeats.add(position)
+    return [finding for position, finding in enumerate(kept) if position not in repeats]
+
+
+def _by_line(lists: Sequence[list[Finding]]) -> dict[tuple[str, int], list[_Entry]]:
+    """Index the warnings and errors about connections by the lines that they cite."""
+    citing = defaultdict(list)
+    for findings in lists:
+        for position, finding in enumerate(findings):
+            if finding.code in _CONNECTION_RULES and not finding.is_hidden and finding.severity is not Severity.NOTE:
+                for line in _lines_of(finding):
+                    citing[line].append(_Entry(findings, position))
+    return citing
+
+
+def _lines_of(finding: Finding) -> Iterator[tuple[str, int]]:
+    yield from {(finding.file, finding.span.start.line), Place(*finding.stable_location).line}
+    yield from ((place.file, place.span.start.line) for place in finding.related)
+
+
+def _as_error(finding: Finding) -> Finding:
+    if finding.doubts:
+        return confirmed(finding, "the base revision connects")
+    return replace(finding, severity=Severity.ERROR)
