@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from momlint.analysers.bridged.analyser import BRIDGED
 from momlint.analysers.bridged.certificate.checking import Unproved
-from momlint.analysers.bridged.deliveries.delivery import delivering_paths
+from momlint.analysers.bridged.deliveries.delivering_paths import delivering_paths
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import requirements_of

@@ -33,6 +33,7 @@ from momlint.workers.work import Runner, new_key
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
+    from momlint.analysers.bridged.failure_search.screening import Risks, Screening
     from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
     from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
     from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
@@ -86,6 +87,18 @@ class Parts:
         if seconds < self._least or work.units < 2:
             return None
         return [*self._runner.run(work, [seconds / work.units] * work.units)]
+
+    def risks(self, screening: Screening, seconds: float) -> Sequence[Risks] | None:
+        """Ask the solver in parallel which requirements of a bridged topology the tolerated failures put at risk."""
+        from momlint.workers.topics import ScreenFailures
+
+        if seconds < self._least:
+            return None
+        work = ScreenFailures(screening, screening.tasks(self._part_count(seconds)))
+        if work.units < 2:
+            return None
+        answers = [*self._runner.run(work, [seconds / work.units] * work.units)]
+        return [answer.risks or screening.answer(task) for task, answer in zip(work.tasks, answers, strict=True)]
 
     def trials(self, previews: Previews, seconds: float) -> Sequence[StoreTrialResult] | None:
         """Check the failures that stop stores of a bridged topology in parallel."""

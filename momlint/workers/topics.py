@@ -1,7 +1,7 @@
 """Distribute the work on one bridged topology over a runner.
 
-There are three jobs: searching shards of topic patterns, checking colours and tolerated failures, and checking the
-failures that stop a store (*trials*).
+There are four jobs: searching shards of topic patterns, screening the tolerated failures with the solver, checking
+colours and tolerated failures, and checking the failures that stop a store (*trials*).
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from itertools import pairwise
 from typing import Any, ClassVar
 
 from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningTask
 from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
 from momlint.analysers.bridged.propagation.plain_results import PlainResults
 from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
@@ -77,6 +78,37 @@ class SearchTopics(Work[Searched]):
     def undecided(self, unit: int, fault: UnitFault) -> Searched:
         """Return the fault's reason."""
         return Searched(undecided=fault.reason)
+
+
+@dataclass(frozen=True, slots=True)
+class Screened:
+    """The answer to a task of a screening. None leaves it to the driver."""
+
+    risks: Risks | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ScreenFailures(Work[Screened]):
+    """Asks the solver what the tolerated failures of a bridged topology put at risk. Unit i is ``tasks[i]``."""
+
+    screening: Screening
+    tasks: Sequence[ScreeningTask]
+    result_type: ClassVar[type[Any]] = Screened
+    sharded_by: ClassVar[str] = "topic and tolerated failure"
+
+    @property
+    def units(self) -> int:
+        """Return the number of tasks."""
+        return len(self.tasks)
+
+    def run(self, unit: int) -> Screened:
+        """Answer one task."""
+        with collector_paused():
+            return Screened(self.screening.answer(self.tasks[unit]))
+
+    def undecided(self, unit: int, fault: UnitFault) -> Screened:
+        """Leave the task to the driver."""
+        return Screened()
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ import json
 import pickle
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -19,7 +20,7 @@ from momlint.analysers.bridged.fault_tolerance.failures import ColourResult
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.interface import FleetServices
+from momlint.analysers.interface import EngineChoice, FleetServices
 from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
 from momlint.lint import Options
@@ -29,9 +30,12 @@ from momlint.workers import ShardLimits
 from momlint.workers.processes import Processes
 from momlint.workers.reading import ReadFiles
 from momlint.workers.spread import Parts
-from momlint.workers.topics import CheckColours, SearchTopics
+from momlint.workers.topics import CheckColours, ScreenFailures, SearchTopics
 from momlint.workers.work import Runner, UnitFault, Work
 from tests.analysers.bridged.estates import random_estate
+from tests.analysers.bridged.requirements.files import write
+from tests.analysers.bridged.requirements.layers import layered
+from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
 from tests.support.budget import examples
 from tests.support.checking import check_files, lint_files
 from tests.workers.gated import Watching
@@ -112,7 +116,7 @@ def test_the_generated_estate_is_sharded_by_topic_and_by_colour(tmp_path: Path) 
 
 
 class Copying:
-    """Runs the colours on a pickled copy, and in reverse order, as workers may. It keeps the previews."""
+    """Runs the checks of failures on a pickled copy, and in reverse order, as workers may. It keeps the previews."""
 
     workers, is_remote = 2, False
 
@@ -121,7 +125,7 @@ class Copying:
         self.is_running = False
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
-        copy = pickle.loads(pickle.dumps(work)) if isinstance(work, CheckColours) else work
+        copy = pickle.loads(pickle.dumps(work)) if isinstance(work, (CheckColours, ScreenFailures)) else work
         self.is_running = True
         results = [copy.run(unit) for unit in reversed(range(work.units))]
         self.is_running = False
@@ -129,10 +133,10 @@ class Copying:
         return reversed(results)
 
 
-def checked(file: Path, runner: Copying | None) -> FileResult:
-    """Check a file with the graph engine, which tries the tolerated failures one by one."""
+def checked(file: Path, runner: Copying | None, engine: EngineChoice = "graph") -> FileResult:
+    """Check a file. The graph engine tries the tolerated failures one by one."""
     opened = open_bytes(file.read_bytes(), str(file), Access.of(str(file)))
-    return run_checks(opened, Options(engine="graph"), FleetServices(spread=runner and Parts(runner, least=0)))
+    return run_checks(opened, Options(engine=engine), FleetServices(spread=runner and Parts(runner, least=0)))
 
 
 def tree_with_standbys(rng: Random) -> dict[str, Any]:
@@ -163,6 +167,54 @@ def test_faulty_colours_and_tolerated_failures_give_the_serial_report(tmp_path: 
         assert distributed.proof == serial.proof, seed
     assert any(preview.drafts for preview in runner.previews if preview)
     assert any(preview.faults.drafts for preview in runner.previews if preview)
+
+
+def test_the_failures_that_the_solver_selects_give_the_serial_report(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
+    runner = Copying()
+    for seed in range(examples(120)):
+        rng = Random(seed)
+        deployment = replace(layered(rng), tolerate={"brokers": 2}) if seed % 2 else hubs_with_leaves(rng)
+        file = write(deployment, tmp_path)
+        distributed, serial = checked(file, runner, "auto"), checked(file, None, "auto")
+        assert distributed.findings == serial.findings, seed
+        assert distributed.proof == serial.proof, seed
+    file.write_text(estate_text("weather", 0.04, has_mistake=True))
+    assert checked(file, runner, "auto").findings == checked(file, None, "auto").findings
+    assert any(preview.violations for preview in runner.previews if preview)
+
+
+def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool) -> None:
+    file, watching = folder / "topology.yaml", Watching(runner)
+    file.write_text(estate_text("weather", 0.04, has_mistake=has_mistake))
+    assert_equal_reports([str(file)], watching)
+    assert ScreenFailures in map(type, watching.jobs)
+    assert (CheckColours in map(type, watching.jobs)) == has_mistake
+
+
+@pytest.mark.parametrize("has_mistake", [False, True])
+def test_the_solver_and_its_replays_in_a_pool(tmp_path: Path, has_mistake: bool) -> None:
+    with Processes(2, ShardLimits()) as pool:
+        assert_solver_is_sharded(tmp_path, pool, has_mistake=has_mistake)
+
+
+def test_the_solver_and_its_replays_on_spark(spark: OnSpark, spark_notes: list[str], tmp_path: Path) -> None:
+    assert_solver_is_sharded(tmp_path, spark, has_mistake=True)
+    assert any(note.endswith("shards by topic and tolerated failure") for note in spark_notes)
+
+
+def test_the_driver_answers_the_task_of_a_lost_worker(tmp_path: Path) -> None:
+    class Losing(Copying):
+        def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
+            if isinstance(work, ScreenFailures):
+                return (work.undecided(unit, UnitFault("crash", "", "")) for unit in range(work.units))
+            return super().run(work, seconds)
+
+    file = tmp_path / "topology.yaml"
+    file.write_text(estate_text("weather", 0.03, has_mistake=True))
+    assert checked(file, Losing(), "auto").findings == checked(file, None, "auto").findings != []
 
 
 def test_the_driver_repeats_no_faulty_scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -223,6 +223,7 @@ class _BridgedAnalysis:
             run(phrase("tolerance-check"), lambda: record_tolerated(outcomes, survival))
         self.ledger.leave_undecided(phrase("search-too-large"), survival.undecided)
         self._stores(outcomes)
+        self._questions.record_overdue()
         return self.ledger.records(self.loaded)
 
     def _new_outcomes(self) -> Outcomes:
@@ -231,7 +232,7 @@ class _BridgedAnalysis:
 
         request = self.request
         outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
-        outcomes.queries.undecided = self.undecided
+        outcomes.queries.undecided, outcomes.limits = self.undecided, self._questions.limits
         return outcomes
 
     @property
@@ -287,7 +288,7 @@ class _BridgedAnalysis:
         from momlint.analysers.bridged.fault_tolerance.survival import Survival
 
         is_broken = False
-        for draft in resilience.cuts(outcomes):
+        for draft in resilience.cuts(outcomes, self.request.spread):
             if draft.code == "MOM502" and draft.affected:
                 is_broken = True
                 self.ledger.violate("MOM502", plain.intersection(draft.affected.topics))
@@ -387,7 +388,7 @@ class _BridgedAnalysis:
         if self.topology.has_address_choices:
             self.ask(phrase("address-choice-check"), failures.picks)
         for subject, check in failures.checks(self.request.spread):
-            self.ask(subject, check, None)
+            self.ask(subject, check, lambda: failures.open_keys)
         self.ask(phrase("standby-check"), failures.single_moves)
         self.undecided[:] = dict.fromkeys(self.undecided)
         self.scenarios, self._scenario_description = failures.scenarios, failures.description
@@ -482,6 +483,7 @@ class _BridgedAnalysis:
     def outcome(self, found: Collection[str]) -> Outcome:
         """Return the summary counts, MOM901 for undecided queries and MOM902 for engine disagreements."""
         del found
+        self._questions.record_overdue()
         topology = self.topology
         classes = self.outcomes.queries.asked if self.outcomes is not None else 0
         confirmed = self.outcomes.queries.confirmed if self.outcomes is not None else 0

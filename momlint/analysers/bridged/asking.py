@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import Literal, TypeVar
+from typing import Literal, TypeAlias, TypeVar
 
+from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.ledger import Ledger
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
@@ -13,6 +14,8 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 T = TypeVar("T")
+#: The keys of some requirements. None stands for all.
+Keys: TypeAlias = Iterable[str] | None
 DISAGREEMENT = "the engines disagree"
 
 
@@ -22,14 +25,15 @@ class CheckRunner:
     def __init__(self, seconds: float, ledger: Ledger) -> None:
         self.undecided: list[tuple[str, str]] = []
         self.disagreements: list[tuple[str, str]] = []
+        self.limits = RequirementLimits(seconds)
         self._seconds = seconds
         self._ledger = ledger
 
-    def ask(self, subject: str, question: Callable[[], T], needed_by: Iterable[str] | None = ()) -> T | None:
+    def ask(self, subject: str, question: Callable[[], T], needed_by: Keys | Callable[[], Keys] = ()) -> T | None:
         """Run a query and return its result, or None if it exceeds a limit or the engines disagree.
 
         A query without a result leaves the requirements with the keys `needed_by` undecided. If `needed_by` is None, it
-        leaves all requirements undecided.
+        leaves all requirements undecided. A function is asked for the keys when the query has ended.
         """
         from momlint.analysers.bridged.matching.patterns import TooLarge
 
@@ -40,12 +44,20 @@ class CheckRunner:
             answer, reason = None, phrase("search-too-large")
         except ReplayError as error:
             self.disagreements.append((subject, str(error)))
-            self._ledger.leave_undecided(DISAGREEMENT, needed_by)
+            self._ledger.leave_undecided(DISAGREEMENT, None if callable(needed_by) else needed_by)
             return None
         if answer is None:
             self.undecided.append((subject, reason))
-            self._ledger.leave_undecided(reason, needed_by)
+            self._ledger.leave_undecided(reason, needed_by() if callable(needed_by) else needed_by)
         return answer
+
+    def record_overdue(self) -> None:
+        """Leave the requirements undecided that have exceeded their own limit."""
+        for key, seconds in self.limits.overdue.items():
+            reason = phrase("search-timeout", seconds=seconds)
+            self._ledger.leave_undecided(reason, [key])
+            if key not in self.limits.represented:
+                self.undecided.append((phrase("requirement-key-check", key=key), reason))
 
     def findings(
         self, subject: str, check: Callable[[], Iterable[Draft]], needed_by: Iterable[str] | None = ()

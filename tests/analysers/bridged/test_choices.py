@@ -16,7 +16,7 @@ import yaml
 import momlint
 from momlint.analysers.bridged.certificate.checking import Unproved
 from momlint.analysers.bridged.certificate.paths import check_deliveries
-from momlint.analysers.bridged.deliveries.delivery import delivering_paths
+from momlint.analysers.bridged.deliveries.delivering_paths import delivering_paths
 from momlint.analysers.bridged.fault_tolerance import survival
 from momlint.analysers.bridged.specifications import spec_choices
 from tests.analysers.bridged import rendered_models

@@ -8,7 +8,8 @@ import pytest
 
 from momlint.analysers.bridged.certificate.checking import Unproved
 from momlint.analysers.bridged.certificate.paths import PathChecker, check_deliveries
-from momlint.analysers.bridged.deliveries.delivery import check_requirements, delivering_paths
+from momlint.analysers.bridged.deliveries.delivering_paths import delivering_paths
+from momlint.analysers.bridged.deliveries.delivery import check_requirements
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.digests import digest
 from momlint.lint import certificates

@@ -16,7 +16,8 @@ from bench.bench_estates import estate_text
 from momlint.analysers.bridged.deliveries import delivery
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
 from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
-from momlint.analysers.bridged.failure_search.suspects import SuspectCriteria, Suspects
+from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
+from momlint.analysers.bridged.failure_search.suspects import Suspects
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.loops import diagnosis
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -83,7 +84,7 @@ def test_one_requirement_for_many_agrees_with_brute_force(monkeypatch: pytest.Mo
 
 
 def test_the_solver_finds_every_failure_although_it_asks_about_one_for_many(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.MANY_ALIKE", 2)
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.screening.MANY_ALIKE", 2)
     count, seen = 2_000 if ALL else 20, Counter[str]()
     for seed in range(count):
         relay = relay_of(topology_of(json.dumps(random_estate(random.Random(seed)))))

@@ -23,7 +23,6 @@ from typing import NamedTuple
 from momlint.analysers.bridged.choices.certainty import Diversion, meets_fork
 from momlint.analysers.bridged.choices.guarantees import Guarantees
 from momlint.analysers.bridged.choices.inlet_choices import inlet_diversion
-from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
 from momlint.analysers.bridged.deliveries.stopped_clients import (
     StoppedClient,
     refused_names,
@@ -34,9 +33,8 @@ from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge
 from momlint.analysers.bridged.model.end_nodes import EndNodes, EndToEnd
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.moves import NO_MOVES, Moves
-from momlint.analysers.bridged.model.picks import with_every_end
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
-from momlint.analysers.bridged.model.scenarios import Scenario
+from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.bridged.search.arrivals import FewestLinkPaths, Leaves, bit_set, members_of
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
@@ -50,8 +48,6 @@ from momlint.topology.resolved_clients import ClientEnd
 MAX_EXAMPLES = 200
 #: The solver confirms this many violations of each kind in one class, and everything that holds.
 _MAX_CONFIRMED = 3
-#: The most paths of one route that a certificate lists. Each choice on the way multiplies them.
-_MAX_CHOSEN_PATHS = 1_024
 #: Consecutive requirements often have the same thousands of publishers.
 _publisher_set = lru_cache(maxsize=1)(bit_set)
 
@@ -137,6 +133,7 @@ def check_requirements(
     follower: Follower | None = None,
     into: DeliveryVerdict | None = None,
     copies: Mapping[str, int] = {},
+    limits: RequirementLimits | None = None,
 ) -> DeliveryVerdict:
     """Check delivery, ``max_hops`` and ``never``. Raises `TooLarge`, or `ReplayError` if the engines disagree.
 
@@ -147,6 +144,7 @@ def check_requirements(
     - `follower` is an existing index of the topology for the same subscribers.
     - `into` is an empty verdict to fill, so that the caller keeps the violations found before a time limit.
     - `copies` has the number of requirements that a key stands for, so that their queries count.
+    - `limits` gives each requirement its own time limit. Overdue ones are left out.
     """
     everything = requirements_of(relay) if requirements is None or relay.has_demand_links else requirements
     chosen = everything if requirements is None else requirements
@@ -156,25 +154,33 @@ def check_requirements(
     chosen = [requirement.with_picks() for requirement in chosen]
     verdict = into or DeliveryVerdict(relay)
     verdict.relay = with_demand(relay, everything)
-    follower = follower or Follower(verdict.relay, chosen)
-    # If the subscriptions are not all known, a client of a forbidden broker may create demand.
-    eager = follower
-    if relay.topology.partial_topics and follower.relay.asks:
-        eager = Follower(replace(relay, wanted=()), chosen)
-    leaves = Leaves(relay)
-    clients = _ClientRoutes(verdict.relay, chosen, cross_check, connected)
-    for requirement in chosen:
+    leaves, limits = Leaves(relay), limits or RequirementLimits()
+
+    def indexes(follower: Follower) -> tuple[Follower, Follower, _ClientRoutes]:
+        # If the subscriptions are not all known, a client of a forbidden broker may create demand.
+        is_eager = relay.topology.partial_topics and follower.relay.asks
+        eager = Follower(replace(relay, wanted=()), chosen) if is_eager else follower
+        return follower, eager, _ClientRoutes(verdict.relay, chosen, cross_check, connected)
+
+    def run(requirement: Requirement, follower: Follower, eager: Follower, clients: _ClientRoutes) -> bool:
         check = _Check(requirement, verdict, cross_check, leaves, connected)
+        if requirement.has_clients:
+            check.run_with_clients(follower, eager, *clients.check(requirement))
+        else:
+            with cross_check.standing_for(copies.get(requirement.topic.name, 1)) if cross_check else nullcontext():
+                check.run(follower, eager)
+        return True
+
+    shared = indexes(follower or Follower(verdict.relay, chosen))
+    for requirement in chosen:
+        key = requirement.topic.name
         try:
-            if requirement.has_clients:
-                check.run_with_clients(follower, eager, *clients.check(requirement))
-            else:
-                with cross_check.standing_for(copies.get(requirement.topic.name, 1)) if cross_check else nullcontext():
-                    check.run(follower, eager)
+            if key not in limits.overdue and not limits.attempt(partial(run, requirement, *shared), key):
+                shared = indexes(Follower(verdict.relay, chosen))  # The timeout may have left them half filled.
         except TooLarge:
             if undecided is None:
                 raise
-            undecided.append(requirement.topic.name)
+            undecided.append(key)
     return verdict
 
 
@@ -528,70 +534,3 @@ def _origins(reached: Mapping[Spot, int], spots: Iterable[Spot]) -> int:
     for spot in spots:
         origins |= reached.get(spot, 0)
     return origins
-
-
-def delivering_paths(relay: Relay, most: int) -> dict[str, list[list[int]]]:
-    """Return the shortest paths of each requirement's messages, as arc numbers. Raises `TooLarge`.
-
-    The result covers at most `most` routes, and omits the requirements that do not fit. The arcs are those of
-    `with_every_end`, and the paths cover every pick of an address. The checker adds the links of clients.
-    """
-    result = _shortest_paths(relay, most)
-    if not relay.topology.has_address_choices:
-        return result
-    numbers = {(arc.link, arc.tail, arc.head): number for number, arc in enumerate(with_every_end(relay).arcs)}
-    paths_by_key = {key: {*map(tuple, paths)} for key, paths in result.items()}
-    traffic = (
-        TrafficEnds(
-            requirement.publishers,
-            [subscriber.broker for subscriber in requirement.subscribers],
-            None,
-            merges_topics=True,
-        )
-        for requirement in map(Requirement.with_picks, requirements_of(relay))
-        if requirement.topic.name in result
-    )
-    for way in Ways(relay).covering(traffic):
-        picked = Scenario(relay, (), way=way).relay
-        for key, paths in _shortest_paths(picked, most).items():
-            ends = ([picked.arcs[number][:3] for number in path] for path in paths)
-            paths_by_key[key].update(tuple(numbers[arc] for arc in path) for path in ends)
-    return {key: sorted(map(list, paths)) for key, paths in paths_by_key.items()}
-
-
-def _shortest_paths(relay: Relay, most: int) -> dict[str, list[list[int]]]:
-    """Return the result of `delivering_paths` for the addresses that the topology specifies."""
-    requirements = requirements_of(relay)
-    ends = EndNodes(with_demand(relay, requirements), requirements)
-    requirements = [*map(ends.lowered, requirements)]
-    follower = Follower(ends.relay, requirements)
-    result = {}
-    for requirement in requirements:
-        if not 0 < requirement.stated_routes <= most:
-            continue
-        most -= requirement.stated_routes
-        arc_paths: dict[tuple[int, ...], None] = {}
-        for followed in follower.follow(requirement):
-            if meets_fork(follower.relay, followed.found):
-                guarantees = Guarantees(follower.relay, followed.arrivals, followed.accepted)
-                for number, origins in guarantees.origins().items():
-                    for source in members_of(origins):
-                        chosen = islice(guarantees.paths(source, number), _MAX_CHOSEN_PATHS)
-                        arc_paths.update((tuple(step.arc for step in path), None) for path in chosen)
-                continue
-            satisfied: dict[Spot, list[int]] = {}
-            for number, spots in followed.accepted.items():
-                for spot in spots:
-                    satisfied.setdefault(spot, []).append(number)
-            if not satisfied:
-                continue
-            for source in followed.arrivals.senders:
-                paths = followed.arrivals.paths_from(source)
-                # The spots come nearest first, so in reverse order the nearest one overwrites the others.
-                nearest = {number: spot for spot in reversed([*paths.spots]) for number in satisfied.get(spot, ())}
-                arc_paths.update(
-                    (tuple(step.arc for step in paths.to_nearest([spot])), None) for spot in nearest.values()
-                )
-        between_brokers = {tuple(arc for arc in path if arc < len(relay.arcs)) for path in arc_paths}
-        result[requirement.topic.name] = sorted(list(path) for path in between_brokers if path)
-    return result

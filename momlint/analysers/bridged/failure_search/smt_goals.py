@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Set
 from dataclasses import replace
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.failure_search.smt_clients import PlacedEnds, placed_ends
@@ -34,6 +34,8 @@ from momlint.analysers.bridged.solver.smt_flow import Nodes, Place
 from momlint.topology.resolved_clients import ClientEnd
 
 _UNCHANGED = Rewritten()
+#: Pairs of a rule code and the key of an entry of ``topics`` that violates it.
+Violations: TypeAlias = frozenset[tuple[str, str]]
 
 
 class ViolationGoal(NamedTuple):
@@ -47,14 +49,19 @@ class ViolationGoal(NamedTuple):
     subject: Hashable = None
     is_exact: bool = False
 
-    def is_shown_by(self, verdict: DeliveryVerdict) -> bool:
-        """Return whether a verdict has a violation of the same rule by the same entry."""
-        violations: dict[str, Iterable[tuple[str, object]]] = {
-            "MOM502": (*verdict.undelivered, *(key[:2] for key in verdict.stopped)),
-            "MOM602": verdict.too_far,
-            "MOM819": verdict.leaked,
-        }
-        return any(key == self.key for key, _ in violations[self.code])
+    def is_among(self, violations: Violations) -> bool:
+        """Return whether some violations include one of the same rule by the same entry."""
+        return (self.code, self.key) in violations
+
+
+def violations_of(verdict: DeliveryVerdict) -> Violations:
+    """Return the violations in the verdict of a tolerated failure."""
+    routes_by_code: dict[str, Iterable[tuple[str, object]]] = {
+        "MOM502": (*verdict.undelivered, *(key[:2] for key in verdict.stopped)),
+        "MOM602": verdict.too_far,
+        "MOM819": verdict.leaked,
+    }
+    return frozenset((code, key) for code, routes in routes_by_code.items() for key, _ in routes)
 
 
 class _Target(NamedTuple):

@@ -256,14 +256,18 @@ class FailureSearch:
             witness = self._first(counts)
             while witness is not None:
                 yield witness
-                failed = {self._model.variables[unit] for unit in witness.scenario.failed}
-                others = [name for name in self._model.variables.values() if name not in failed]
-                self.session.require(Some([*map(No, sorted(failed)), *others]))
+                self.exclude(witness.scenario)
                 witness = self._neighbour(witness, counts)
                 if witness is None:
                     if self.session.find() is None:
                         return
                     witness = self._first(counts)
+
+    def exclude(self, scenario: Scenario) -> None:
+        """Rule out one failure. Those that include it remain."""
+        failed = {self._model.variables[unit] for unit in scenario.failed}
+        others = [name for name in self._model.variables.values() if name not in failed]
+        self.session.require(Some([*map(No, sorted(failed)), *others]))
 
     def _neighbour(self, witness: FailureWitness, counts: _Counts) -> FailureWitness | None:
         """Return the failure of the next unit after a single failure, if it is a witness too.

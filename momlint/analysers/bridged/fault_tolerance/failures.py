@@ -10,15 +10,18 @@ from __future__ import annotations
 import base64
 import pickle
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 from typing import Protocol
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.failure_search.smt_goals import ViolationGoal
-from momlint.analysers.bridged.failure_search.suspects import Faults, SuspectCriteria, Suspects
+from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria
+from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
+from momlint.analysers.bridged.failure_search.smt_goals import ViolationGoal, Violations, violations_of
+from momlint.analysers.bridged.failure_search.suspects import Suspects
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import FaultPreview, ScenarioPreview, counting_apart
 from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
@@ -64,7 +67,7 @@ class ColourResult:
         return None if self.pickled is None else pickle.loads(base64.b64decode(self.pickled))
 
 
-class ColourSpread(Protocol):
+class ColourSpread(ScreeningSpread, Protocol):
     """Distributes colours and tolerated failures over workers."""
 
     def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ColourResult] | None:
@@ -89,8 +92,9 @@ class Failures:
         self.drafts: list[Draft] = []
         #: The colours in which something fails.
         self.colours = [scenario for scenario in colours_of(outcomes.relay) if scenario.failed]
-        #: The colours or tolerated failures that workers may preview.
-        self.pending: Sequence[Scenario] = ()
+        #: The keys of the requirements that the latest check has not finished with. None stands for all.
+        self.open_keys: Set[str] | None = None
+        self._pending: Sequence[Scenario] | Callable[[], Sequence[Scenario]] = ()
         self.timeout = outcomes.timeout
         self._outcomes = outcomes
         self._relay = outcomes.relay
@@ -99,6 +103,13 @@ class Failures:
         self._survival = Survival(outcomes, self._pruner, verdict, reported, ledger)
         #: The failures of the colours that were checked without disconnecting a route.
         self._decided: set[object] = set()
+
+    @property
+    def pending(self) -> Sequence[Scenario]:
+        """Return the colours or tolerated failures that workers may preview. A solver lists its suspects on demand."""
+        if callable(self._pending):
+            self._pending = self._pending()
+        return self._pending
 
     @property
     def scenarios(self) -> int:
@@ -118,7 +129,7 @@ class Failures:
         """
         started = time.process_time()
         previews: dict[int, ScenarioPreview | None] = {}
-        self.pending = self.colours
+        self._pending = self.colours
         for number, scenario in enumerate(self.colours):
             assert scenario.colour is not None
             if spread is not None and number and not previews:
@@ -141,38 +152,46 @@ class Failures:
         causes, connections, ledger, shared = survival.causes, failovers.reported, survival.ledger, survival.shared
         survival.ledger = Ledger()
         survival.undecided.clear()
+        limits = self._outcomes.limits
+        self._outcomes.limits = limits.copy()
         try:
             preview = limited(seconds, partial(self._preview, replace(self.pending[number])))
         except (TooLarge, ReplayError):
             preview = None  # The driver gets the same error, and reports it.
         survival.causes, failovers.reported, survival.ledger = causes, connections, ledger
+        has_timeout, self._outcomes.limits = self._outcomes.limits.timeouts > limits.timeouts, limits
         # The queries of a result that the scenarios share count once, so the driver must compute it too.
-        return None if survival.undecided or survival.shared != shared else preview
+        return None if has_timeout or survival.undecided or survival.shared != shared else preview
 
     def _preview(self, scenario: Scenario) -> ScenarioPreview:
         survival, known = self._survival, Faults(*self._failovers.reported)
         with counting_apart(self._outcomes) as queries:
             drafts = self._failovers.faults(scenario)
         faults = FaultPreview(drafts, known, Faults(*self._failovers.reported), queries)
-        causes, drafts = survival.causes, []
+        causes, drafts, violations = survival.causes, [], Violations()
         with counting_apart(self._outcomes) as queries:
             if scenario.colour is not None:
                 drafts = survival.in_colour(scenario)
-            elif survival.requirements:
-                drafts = survival.tolerating(scenario, survival.after_tolerated(scenario, survival.requirements))
+            else:
+                drafts, violations = self._replay(scenario)
         return ScenarioPreview(
-            faults, drafts, survival.causes - causes, survival.ledger, queries, survival.has_disconnected
+            faults, drafts, survival.causes - causes, survival.ledger, queries, survival.has_disconnected, violations
         )
 
-    def _adopt(self, scenario: Scenario, preview: ScenarioPreview) -> list[Draft]:
-        """Record what a worker has found. Add its loops and duplicates to `drafts`, and return its other findings."""
-        known, found = Faults(*self._failovers.reported), preview.faults
-        if (drafts := found.drafts_given(known)) is None:
+    def _add_faults(self, scenario: Scenario, preview: ScenarioPreview | None) -> None:
+        """Add the loops and duplicates of a scenario to `drafts`. Take them from its preview if that is still valid."""
+        known = Faults(*self._failovers.reported)
+        drafts = None if preview is None else preview.faults.drafts_given(known)
+        if preview is None or drafts is None:
             self.drafts += self._failovers.faults(scenario)
-        else:
-            self.drafts += drafts
-            self._failovers.reported = known.looping | found.after.looping, known.duplicating | found.after.duplicating
-            self._outcomes.queries.add(found.queries)
+            return
+        found = preview.faults
+        self.drafts += drafts
+        self._failovers.reported = known.looping | found.after.looping, known.duplicating | found.after.duplicating
+        self._outcomes.queries.add(found.queries)
+
+    def _adopt(self, preview: ScenarioPreview) -> list[Draft]:
+        """Record what a worker has found about delivery, and return its findings."""
         self._outcomes.queries.add(preview.queries)
         self._survival.ledger.add(preview.ledger)
         self._survival.has_disconnected = preview.has_disconnected
@@ -182,12 +201,8 @@ class Failures:
         """Check a colour for new loops, duplicates and lost messages. Raises `TooLarge` or `ReplayError`."""
         scenario = replace(declared)  # this copy caches the topology, which is then freed
         self._survival.undecided.clear()
-        if preview is None:
-            self.drafts += self._failovers.faults(scenario)
-            drafts = self._survival.in_colour(scenario)
-        else:
-            drafts = self._adopt(scenario, preview)
-        self.drafts += drafts
+        self._add_faults(scenario, preview)
+        self.drafts += self._survival.in_colour(scenario) if preview is None else self._adopt(preview)
         if self._survival.undecided:
             self._leave_undecided(subject)
         elif not self._survival.has_disconnected:
@@ -203,19 +218,27 @@ class Failures:
         """Check the failures that ``tolerate`` covers. Like the other checks, return True when it finishes."""
         relay, survival = self._relay, self._survival
         self.drafts += survival.count_tolerated(with_subscriptions=True)
-        has_requirements = bool(survival.requirements)
         has_parallels = any(guard.once for guard in relay.guards)
-        movable = movable_brokers(relay)
         # A failure matters only if it can break a requirement, or move messages to another link or broker.
-        if not (has_requirements or has_parallels or movable or relay.topology.takeover):
+        if not (survival.requirements or has_parallels or movable_brokers(relay) or relay.topology.takeover):
             return True
-        # `broken` holds the units that already have an MOM502 finding. Reporting ends after the first combination.
-        broken: set[FailureUnit] = set()
-        is_reporting = has_requirements
-        searched: set[tuple[FailureUnit, ...]] = set()
         survival.undecided.clear()
         question = SuspectCriteria(survival.requirements, survival.normal, known=Faults(*self._failovers.reported))
-        suspects = Suspects(self._outcomes, question)
+        suspects = Suspects(self._outcomes, question, spread)
+        try:
+            self._search(suspects, spread)
+        finally:
+            self.open_keys = suspects.open_keys
+        return True
+
+    def _search(self, suspects: Suspects, spread: ColourSpread | None) -> None:
+        """Check the suspects in order, and then record the violations that the findings do not name."""
+        relay, survival = self._relay, self._survival
+        has_parallels, movable = any(guard.once for guard in relay.guards), movable_brokers(relay)
+        # `broken` holds the units that already have an MOM502 finding. Reporting ends after the first combination.
+        broken: set[FailureUnit] = set()
+        is_reporting = bool(survival.requirements)
+        searched: set[tuple[FailureUnit, ...]] = set()
 
         def can_lose(scenario: Scenario) -> bool:
             # One finding covers a failure and all its combinations.
@@ -233,7 +256,7 @@ class Failures:
             searched.add(scenario.failed)
             if len(searched) > MAX_FAILURES:
                 raise TooLarge
-            drafts = self._replay(scenario, suspects) if preview is None else self._adopt(scenario, preview)
+            drafts = self._check_suspect(scenario, preview, suspects)
             self.drafts += [draft for draft in drafts if may_lose or draft.code != "MOM502"]
             if may_lose and any(draft.code == "MOM502" for draft in drafts):
                 broken.update(scenario.failed)
@@ -249,28 +272,26 @@ class Failures:
                 self._outcomes,
                 survival,
                 is_known=lambda scenario: scenario.failed in searched or scenario.units in self._decided,
+                spread=spread,
             )
-        return True
 
     def _with_previews(
         self, suspects: Suspects, is_needed: Callable[[Scenario], bool], spread: ColourSpread | None
     ) -> Iterator[tuple[Scenario, ScenarioPreview | None]]:
-        """Yield the suspects that are needed when their turn comes, each with its preview if a worker has made one.
-
-        A solver chooses each suspect from the results of the earlier ones, so its suspects are checked here.
-        """
+        """Yield the suspects that are needed when their turn comes, each with its preview if a worker has made one."""
         needed = filter(is_needed, suspects)
         for scenario in needed:
             started = time.process_time()
             yield scenario, None
-            if spread is not None and not suspects.is_deciding:
+            if spread is not None:
                 break
         else:
             return
         spent, checked = time.process_time() - started, 1
+        yield from self._selected_with_previews(suspects, needed, is_needed, spread, spent)
         # The copies do not keep the topology that a check computes for its scenario.
         while waiting := [*map(replace, islice(needed, _MAX_PREVIEWS))]:
-            self.pending, previews = waiting, dict[int, ScenarioPreview | None]()
+            self._pending, previews = waiting, dict[int, ScenarioPreview | None]()
             for number, scenario in enumerate(waiting):
                 if not previews:
                     previews = self._previews(spread, number, spent / checked * (len(waiting) - number))
@@ -280,24 +301,63 @@ class Failures:
                     if not previews:
                         spent, checked = spent + time.process_time() - started, checked + 1
 
-    def _replay(self, scenario: Scenario, suspects: Suspects) -> list[Draft]:
-        """Check a scenario that `suspects` has yielded, return its findings, and narrow the remaining search."""
+    def _selected_with_previews(
+        self,
+        suspects: Suspects,
+        needed: Iterator[Scenario],
+        is_needed: Callable[[Scenario], bool],
+        spread: ColourSpread,
+        spent: float,
+    ) -> Iterator[tuple[Scenario, ScenarioPreview | None]]:
+        """Continue `_with_previews` while the solver selects the suspects. The first one has `spent` CPU seconds.
+
+        Each result narrows the query, so workers preview the failures that it selects now. Later suspects are among
+        those, in the same order.
+        """
+        ahead: deque[tuple[Scenario, ScenarioPreview | None]] = deque()
+
+        def upcoming() -> list[Scenario]:
+            nonlocal spent
+            spent, scenarios = 0.0, islice(filter(is_needed, suspects.upcoming()), _MAX_PREVIEWS)
+            return self._outcomes.limits.copy().attempt(lambda: [*map(replace, scenarios)]) or []
+
+        while suspects.is_deciding:
+            if not ahead:
+                # The number of further suspects is unknown, so expect as much work as the earlier ones took.
+                self._pending = upcoming
+                previews = self._previews(spread, 0, spent)
+                ahead += ((self.pending[number], preview) for number, preview in previews.items())
+                self._pending = ()
+            scenario = next(needed, None)
+            if scenario is None:
+                return
+            while ahead and ahead[0][0].failed != scenario.failed:
+                ahead.popleft()
+            started = time.process_time()
+            yield scenario, ahead.popleft()[1] if ahead else None
+            spent += time.process_time() - started
+
+    def _replay(self, scenario: Scenario) -> tuple[list[Draft], Violations]:
+        """Check the requirements after a tolerated failure, and return the findings and the violations."""
+        survival = self._survival
+        if not survival.requirements:
+            return [], Violations()
+        verdict = survival.after_tolerated(scenario, survival.requirements)
+        return survival.tolerating(scenario, verdict), violations_of(verdict)
+
+    def _check_suspect(self, scenario: Scenario, preview: ScenarioPreview | None, suspects: Suspects) -> list[Draft]:
+        """Check the latest of the `suspects`, narrow the remaining search, and return the findings about delivery."""
         survival = self._survival
         if suspects.may_have_faults:
-            self.drafts += self._failovers.faults(scenario)
+            self._add_faults(scenario, preview)
             suspects.know(Faults(*self._failovers.reported))
-        if not survival.requirements:
-            return []
-        verdict = survival.after_tolerated(scenario, survival.requirements)
-        suspects.confirm(scenario, verdict, survival.undecided)
-        drafts = survival.tolerating(scenario, verdict)
+        drafts, violations = self._replay(scenario) if preview is None else (self._adopt(preview), preview.violations)
+        suspects.confirm(scenario, violations, survival.undecided)
 
         def is_settled(goal: ViolationGoal) -> bool:
             if goal.code == "MOM502":
                 return False
-            if goal in suspects.goals and (goal.is_exact or goal.is_shown_by(verdict)):
-                return True
-            return (goal.code, goal.subject, goal.key, None) in survival.causes
+            return (goal.code, goal.subject, goal.key, None) in survival.causes or suspects.is_shown(goal, violations)
 
         suspects.settle(is_settled)
         return drafts
@@ -314,7 +374,10 @@ class Failures:
 
 
 def record_tolerated(
-    outcomes: Outcomes, survival: Survival, is_known: Callable[[Scenario], bool] | None = None
+    outcomes: Outcomes,
+    survival: Survival,
+    is_known: Callable[[Scenario], bool] | None = None,
+    spread: ScreeningSpread | None = None,
 ) -> None:
     """Record in the ledger which requirements the tolerated failures violate. This produces no findings.
 
@@ -332,15 +395,18 @@ def record_tolerated(
 
     if not surviving():
         return
-    suspects = Suspects(outcomes, SuspectCriteria(surviving(), survival.normal))
+    suspects = Suspects(outcomes, SuspectCriteria(surviving(), survival.normal), spread)
     relevant = (scenario for scenario in suspects if not _is_leaf(scenario, outcomes.pruner))
     unknown = (scenario for scenario in relevant if is_known is None or not is_known(scenario))
     for number, scenario in enumerate(unknown):
         if number >= (MAX_FAILURES if suspects.is_deciding else limit):
-            keys = (requirement.topic.name for requirement in surviving())
+            keys = {requirement.topic.name for requirement in surviving()}
+            if suspects.open_keys is not None:
+                keys &= suspects.open_keys
             ledger.leave_undecided("the search ended before it had tried every tolerated failure", keys)
             break
-        suspects.confirm(scenario, survival.after_tolerated(scenario, surviving()), survival.undecided)
+        verdict = survival.after_tolerated(scenario, surviving())
+        suspects.confirm(scenario, violations_of(verdict), survival.undecided)
         if not surviving():
             break
         suspects.settle(is_settled)

@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from momlint.analysers.bridged.failure_search.suspects import Faults
+from momlint.analysers.bridged.failure_search.queries import Faults
+from momlint.analysers.bridged.failure_search.smt_goals import Violations
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import Queries
 from momlint.analysers.ledger import Ledger
@@ -43,6 +44,8 @@ class ScenarioPreview(NamedTuple):
     ledger: Ledger
     queries: Queries
     has_disconnected: bool
+    #: What a tolerated failure violates, for the comparison with the solver.
+    violations: Violations
 
 
 @contextmanager

@@ -11,7 +11,9 @@ from collections.abc import Iterator
 from functools import cached_property
 
 from momlint.analysers.bridged.deliveries.diverted import diverted
-from momlint.analysers.bridged.failure_search.suspects import SuspectCriteria, Suspects
+from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
+from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
+from momlint.analysers.bridged.failure_search.suspects import Suspects
 from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches, loss_of
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
@@ -49,7 +51,7 @@ def served(outcomes: Outcomes) -> Served:
     return complete
 
 
-def cuts(outcomes: Outcomes) -> Iterator[Draft]:
+def cuts(outcomes: Outcomes, spread: ScreeningSpread | None = None) -> Iterator[Draft]:
     """Yield the MOM501 and MOM502 findings. Raises `TooLarge` if there are too many failure scenarios."""
     relay = outcomes.relay
     if all(need.required for need in relay.wanted) or not any(need.pattern is not None for need in relay.published):
@@ -72,7 +74,7 @@ def cuts(outcomes: Outcomes) -> Iterator[Draft]:
     # Of the combinations that lose a delivery only when combined, report the smallest.
     if all(case.size < 2 for case in cases):
         return
-    suspects = Suspects(outcomes, SuspectCriteria(delivered=losses.delivered, spared=frozenset(broken)))
+    suspects = Suspects(outcomes, SuspectCriteria(delivered=losses.delivered, spared=frozenset(broken)), spread)
     combinations = (scenario for scenario in suspects if scenario.size > 1 and broken.isdisjoint(scenario.failed))
     for tried, scenario in enumerate(combinations):
         if tried == MAX_FAILURES:

@@ -90,8 +90,10 @@ class Survival:
         The empty verdict `into` keeps the violations that were found before a limit.
         """
         intact, remaining, routes = Scenario(self._relay, ()), [], 0
-        cross_check = self._outcomes.cross_check
-        copies = self._holding_copies(intact) if self.prunes else {}
+        cross_check, limits = self._outcomes.cross_check, self._outcomes.limits
+        groups = self._outcomes.outlines.groups(self.requirements, intact) if self.prunes else []
+        groups = [group for group in groups if len(group) > 1]
+        copies = self._holding_copies(groups)
         for number, requirement in enumerate(self.requirements):
             if copies.get(requirement.topic.name) == 0:
                 routes += requirement.routes
@@ -100,36 +102,48 @@ class Survival:
             sample = self._sampler.sampled(number, intact, None) if clients > SAMPLE_FROM and self.prunes else None
             if sample and len(sample.publishers) + len(sample.subscribers) <= clients * SAMPLE_SHARE:
                 unknown: list[str] = []
-                sampled = check_requirements(
-                    self._sampler.keeping(intact, [sample]), cross_check, requirements=[sample], undecided=unknown
-                )
+                part = self._sampler.keeping(intact, [sample])
+                sampled = check_requirements(part, cross_check, requirements=[sample], undecided=unknown, limits=limits)
                 # Only a sample that is decided and has no violation replaces the check of all clients.
                 if not (unknown or sampled.violated):
                     routes += requirement.routes
                     continue
             remaining.append(requirement)
         verdict = check_requirements(
-            self._relay, cross_check, requirements=remaining, undecided=self.undecided, into=into, copies=copies
+            self._relay,
+            cross_check,
+            requirements=remaining,
+            undecided=self.undecided,
+            into=into,
+            copies=copies,
+            limits=limits,
         )
+        self._extend_overdue(groups)
         verdict.routes += routes
         verdict = self._in_every_way(intact, verdict, self.requirements, None)
         self._record(verdict, "MOM803")
         return verdict
 
-    def _holding_copies(self, intact: Scenario) -> dict[str, int]:
+    def _holding_copies(self, groups: Sequence[Sequence[Requirement]]) -> dict[str, int]:
         """Find the groups of alike requirements that hold. Map the first of each to its size, and the rest to 0."""
-        groups = [group for group in self._outcomes.outlines.groups(self.requirements, intact) if len(group) > 1]
         if not groups:
             return {}
         failing: list[str] = []
         firsts = [group[0] for group in groups]
-        failing += check_requirements(self._relay, requirements=firsts, undecided=failing).violated
+        limits = self._outcomes.limits
+        failing += check_requirements(self._relay, requirements=firsts, undecided=failing, limits=limits).violated
+        self._extend_overdue(groups)
         copies = {}
         for group in groups:
             if group[0].topic.name not in failing:
                 copies.update({requirement.topic.name: 0 for requirement in group})
                 copies[group[0].topic.name] = len(group)
         return copies
+
+    def _extend_overdue(self, groups: Iterable[Sequence[Requirement]]) -> None:
+        """Make each group of alike requirements overdue if its first is."""
+        for group in groups:
+            self._outcomes.limits.extend(group[0].topic.name, (other.topic.name for other in group))
 
     def in_colour(self, scenario: Scenario) -> list[Draft]:
         """Return the findings of a colour. Raises `TooLarge` or `ReplayError`."""
@@ -359,6 +373,7 @@ class Survival:
                 requirements=requirements,
                 undecided=self.undecided,
                 copies=copies,
+                limits=self._outcomes.limits,
             )
             return _without(verdict, self.normal)
 
@@ -366,11 +381,13 @@ class Survival:
             self._outcomes.applied["pruned scenarios"] += 1
             # A sample decides which requirements hold. The findings and counts need the whole topology.
             affected = self._pruner.affected(scenario)
-            near = self._sampler.near(affected)
+            overdue = self._outcomes.limits.overdue
+            near = (entry for entry in self._sampler.near(affected) if entry.topic.name not in overdue)
             groups = {group[0].topic.name: group for group in self._outcomes.outlines.groups(near, scenario, connected)}
             copies = {key: len(group) for key, group in groups.items()}
             self._outcomes.applied["equal outlines"] += sum(copies.values()) - len(copies)
             samples = [check(*batch, copies) for batch in self._sampler.batches(scenario, groups, affected)]
+            self._extend_overdue(groups.values())
             violated = set(unsampled)
             for key in set().union(*(sample.violated for sample in samples)):
                 violated.update(requirement.topic.name for requirement in groups[key])

@@ -17,6 +17,7 @@ from momlint.analysers.bridged.choices.ways import Ways
 from momlint.analysers.bridged.matching.automata import FEW_FLOATING, floating
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc, Need, Relay
+from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.bridged.propagation.outlines import Outlines
 from momlint.analysers.bridged.propagation.probing import OriginProbe
@@ -66,6 +67,8 @@ class Outcomes:
     reduction: Reduction | None = None
     #: How often each reduction was applied.
     applied: Counter[str] = field(default_factory=Counter)
+    #: The time limits that all checks of requirements and failures share.
+    limits: RequirementLimits = field(default_factory=RequirementLimits)
 
     def __post_init__(self) -> None:
         self.classes = Classes(self.relay, may_merge=True)

@@ -1,0 +1,85 @@
+"""Builds the parts of the solver's queries about tolerated failures, which `screening` and `suspects` share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition, FailureModel
+from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
+from momlint.analysers.bridged.failure_search.smt_tolerance import ToleranceQuery
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.model.scenarios import FailureUnit, failover_targets_of, movable_brokers
+from momlint.analysers.bridged.propagation.coverage import Deliveries
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.topology.takeover import ROLES
+
+
+class Faults(NamedTuple):
+    """The connections of the loops and of the duplicates that are known."""
+
+    looping: frozenset[str]
+    duplicating: frozenset[str]
+
+    def facts(self, query: ToleranceQuery) -> Iterator[str]:
+        """Yield the Booleans that exclude these faults from a query."""
+        for connection, number in query.connections.items():
+            if connection in self.looping:
+                yield f"looping{number}"
+            if connection in self.looping or connection in self.duplicating:
+                yield f"known{number}"
+
+
+class SuspectCriteria(NamedTuple):
+    """What makes a failure a suspect."""
+
+    #: It violates one of these requirements in a way that the verdict of `normal` operation lacks.
+    requirements: Sequence[Requirement] = ()
+    normal: DeliveryVerdict | None = None
+    #: It interrupts one of these deliveries to subscriptions.
+    delivered: Deliveries | None = None
+    #: It causes a loop or duplicate other than these.
+    known: Faults | None = None
+    #: The units that need not fail.
+    spared: frozenset[FailureUnit] = frozenset()
+
+    def is_spared(self, outcomes: Outcomes, unit: FailureUnit) -> bool:
+        """Return whether a unit need not fail. A leaf that nothing takes over only exempts its own clients."""
+        if self.delivered is not None or unit.kind != "broker":
+            return unit in self.spared
+        leaves, relay = outcomes.pruner.leaves, outcomes.relay
+        return all(
+            broker in leaves and next(failover_targets_of(relay, broker, role), None) is None
+            for broker in unit.brokers
+            for role in ROLES
+        )
+
+
+def add_port_faults(query: ToleranceQuery) -> None:
+    """Add the graphs of loops and duplicates between ports. They may have faults that no topic has."""
+    graphs = Graphs(query.model)
+    query.copies, query.connections = graphs.copies_between_ports(), graphs.connections
+
+
+def refine_faults(query: ToleranceQuery) -> bool:
+    """Replace the graphs of `add_port_faults` with those of the topic classes. Return False if they are too large."""
+    graphs = Graphs(query.model)
+    try:
+        query.copies, query.connections = graphs.copies_of_classes(), graphs.connections
+    except TooLarge:
+        return False
+    return True
+
+
+def moves_anything(model: FailureModel) -> Condition:
+    """Return the condition that a failure puts a link to new use or moves a client. Only that can add a fault."""
+    relay = model.relay
+    if any(guard.once for guard in relay.guards):
+        return ALWAYS
+    moves = [model.down(broker) for broker in sorted(movable_brokers(relay))]
+    for broker in range(len(relay.outs)):
+        servers = dict.fromkeys(serving for role in ROLES for serving in model.servers(broker, role).items())
+        moves += (condition for server, condition in servers if server != broker)
+    return model.conditions.some(moves)

@@ -1,0 +1,258 @@
+"""Asks the solver which subjects any tolerated failure can affect. The search for suspects leaves out all others.
+
+A *subject* is a block of requirements, a large group of requirements with one outline, the deliveries to subscriptions,
+or the absence of new loops and duplicates. A subject is *at risk* if the solver finds a failure for it.
+
+A *task* asks about some subjects of one kind, in one share of the failures. One process runs one task for each kind.
+Workers run more and smaller tasks. The subjects at risk are the same, because they do not depend on the division.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass, field
+from functools import cache, partial
+from typing import Literal, NamedTuple, Protocol, TypeAlias, TypeVar
+
+from momlint.analysers.bridged.failure_search.queries import (
+    SuspectCriteria,
+    add_port_faults,
+    moves_anything,
+    refine_faults,
+)
+from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, FailureModel
+from momlint.analysers.bridged.failure_search.smt_goals import Goals
+from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
+from momlint.analysers.bridged.failure_search.smt_tolerance import ToleranceQuery, merged
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.model.scenarios import FailureUnit
+from momlint.analysers.bridged.model.time_limits import RequirementLimits
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.base.clock import with_timer_paused
+from momlint.solving.limits import GaveUp
+from momlint.solving.session import Every, No, SolverSession, Some
+
+#: From this many requirements with one outline, the solver is asked about only one of them.
+MANY_ALIKE = 8
+#: The other requirements form at most this many blocks. Each block at risk costs one more call of the solver.
+MAX_BLOCKS = 32
+#: CPU seconds of a query per requirement, arc and simultaneous failure, for the decision to use workers.
+_SECONDS_PER_ARC = 20e-6
+
+T = TypeVar("T")
+SubjectKind: TypeAlias = Literal["alike", "requirements", "subscriptions", "faults"]
+
+
+class ScreeningTask(NamedTuple):
+    """Some subjects of one kind, in share number `share` of `shares` of the failures.
+
+    Each subject lists the positions of its requirements in the criteria. An ``alike`` one lists only its first.
+    """
+
+    kind: SubjectKind
+    subjects: Sequence[Sequence[int]] = ((),)
+    share: int = 0
+    shares: int = 1
+
+
+@dataclass(slots=True)
+class Risks:
+    """The answer to some tasks. Requirements are positions in the criteria.
+
+    `kinds` holds the kinds with a subject at risk. `overdue` has the requirements that exceeded their time limit, with
+    that limit. If the solver `has_given_up` on a subject, it is at risk.
+    """
+
+    kinds: set[str] = field(default_factory=set)
+    requirements: set[int] = field(default_factory=set)
+    overdue: dict[int, float] = field(default_factory=dict)
+    has_given_up: bool = False
+
+    def add(self, other: Risks) -> None:
+        """Add the answer to another task."""
+        self.kinds |= other.kinds
+        self.requirements |= other.requirements
+        self.overdue |= other.overdue
+        self.has_given_up |= other.has_given_up
+
+
+class ScreeningSpread(Protocol):
+    """Distributes the tasks of a screening over workers."""
+
+    def risks(self, screening: Screening, seconds: float) -> Sequence[Risks] | None:
+        """Answer `Screening.tasks`, which need about `seconds`. Return None to answer them locally."""
+        ...
+
+
+class Screening:
+    """The subjects of some criteria. `model` describes their failures."""
+
+    def __init__(self, outcomes: Outcomes, criteria: SuspectCriteria, model: FailureModel) -> None:
+        self._outcomes = outcomes
+        self._criteria = criteria
+        #: The large groups of alike requirements, by the position of their first.
+        self._groups = _large_groups(outcomes, criteria.requirements, model)
+        grouped = {position for group in self._groups.values() for position in group}
+        self._others = [position for position in range(len(criteria.requirements)) if position not in grouped]
+        self._may_add_faults = criteria.known is not None and moves_anything(model) != NEVER
+        self._failures = sum(budget.limit for budget in model.budgets)
+
+    def risks(self, spread: ScreeningSpread | None) -> Risks:
+        """Return the subjects at risk, and record the overdue requirements in the limits of the outcomes."""
+        size = (len(self._groups) + len(self._others) + 1) * len(self._outcomes.relay.arcs) * self._failures
+        answers = None if spread is None else with_timer_paused(partial(spread.risks, self, size * _SECONDS_PER_ARC))
+        if answers is None:
+            answers = [self.answer(task) for task in self.tasks(1)]
+        risks = Risks()
+        for answer in answers:
+            risks.add(answer)
+        limits, requirements = self._outcomes.limits, self._criteria.requirements
+        for position, seconds in sorted(risks.overdue.items()):
+            key = requirements[position].topic.name
+            limits.overdue[key] = seconds
+            limits.extend(key, (requirements[other].topic.name for other in self._groups.get(position, ())))
+        for first, group in self._groups.items():
+            if first in risks.requirements:
+                risks.requirements.update(group)
+            elif first not in risks.overdue:
+                self._outcomes.applied["safe outlines"] += 1
+        return risks
+
+    def tasks(self, parts: int) -> list[ScreeningTask]:
+        """Divide each kind of subject into about `parts` tasks: by topic, and by failure if the subjects are few."""
+        subjects_by_kind: dict[SubjectKind, Sequence[Sequence[int]]] = {
+            "alike": [[first] for first in self._groups],
+            "requirements": _divided(self._others, MAX_BLOCKS),
+        }
+        if self._criteria.delivered is not None:
+            subjects_by_kind["subscriptions"] = [()]
+        if self._may_add_faults:
+            subjects_by_kind["faults"] = [()]
+        tasks = []
+        for kind, subjects in subjects_by_kind.items():
+            for some in _divided(subjects, parts):
+                shares = max(1, parts // len(subjects))
+                tasks += [ScreeningTask(kind, some, share, shares) for share in range(shares)]
+        return tasks
+
+    def answer(self, task: ScreeningTask) -> Risks:
+        """Run a task. It changes nothing, so it gives the same answer on a worker."""
+        return self._answer(task, self._outcomes.limits.copy())
+
+    def _answer(self, task: ScreeningTask, limits: RequirementLimits) -> Risks:
+        """Run a task. At a limit, divide it until the subject or the requirement that causes it is alone."""
+        positions = [position for subject in task.subjects for position in subject]
+        key = self._criteria.requirements[positions[0]].topic.name if len(positions) == 1 else None
+        try:
+            risks = limits.attempt(partial(self._solve, task), key)
+        except (TooLarge, GaveUp):
+            if len(task.subjects) == 1:
+                return Risks({task.kind}, {*positions}, has_given_up=True)
+            risks = None
+        if risks is not None:
+            return risks
+        if key is not None:
+            return Risks(overdue={positions[0]: limits.overdue[key]})
+        if not positions:
+            return Risks({task.kind})  # The search for suspects reaches the limit again, and reports it.
+        risks = Risks()
+        subjects = task.subjects if len(task.subjects) > 1 else [[position] for position in positions]
+        for subject in subjects:
+            risks.add(self._answer(task._replace(subjects=[subject]), limits))
+        return risks
+
+    def _solve(self, task: ScreeningTask) -> Risks:
+        """Ask the solver about a task. Raises `TooLarge` or `GaveUp`."""
+        criteria = self._criteria
+        requirements = [criteria.requirements[position] for subject in task.subjects for position in subject]
+        model = self._model(requirements if task.kind == "alike" else None)
+        if not _share_of(task, model):
+            return Risks()
+        if task.kind == "faults":
+            return Risks({task.kind} if self._may_have_faults(task, model) else set())
+        goals = Goals(Graphs(model))
+        if criteria.delivered is not None and task.kind == "subscriptions":
+            goals.add_subscriptions(criteria.delivered)
+        elif criteria.normal is not None:
+            goals.add_requirements(requirements, criteria.normal)
+        needs = dict.fromkeys(goals.names.values(), ALWAYS)
+        session = self._open(task, ToleranceQuery(model, merged(goals.deliveries), goals=needs, faults_need=NEVER))
+        if task.kind == "subscriptions":
+            return Risks(set() if session.find() is None else {task.kind})
+        subject_of = {
+            criteria.requirements[position].topic.name: subject for subject in task.subjects for position in subject
+        }
+        risks, names = Risks(), [*needs]
+        subjects = [subject_of[goal.key] for goal in goals.names]
+        while (witness := session.find()) is not None:
+            risks.kinds.add(task.kind)
+            risks.requirements.update(position for number in witness.true(names) for position in subjects[number])
+            settled = (name for name, subject in zip(names, subjects, strict=True) if subject[0] in risks.requirements)
+            session.require(Every([*map(No, settled)]))
+        return risks
+
+    def _model(self, outlined: Sequence[Requirement] | None) -> FailureModel:
+        """Return the failures of a query. With `outlined`, only the parts in their outlines fail."""
+        outcomes = self._outcomes
+        if outlined is None:
+            return FailureModel(outcomes.relay, partial(self._criteria.is_spared, outcomes))
+        parts = {part for outline in map(outcomes.outlines.of, outlined) if outline for part in outline.parts}
+
+        def is_spared(unit: FailureUnit) -> bool:
+            return parts.isdisjoint((*unit.connections, *unit.brokers)) or self._criteria.is_spared(outcomes, unit)
+
+        return FailureModel(outcomes.relay, is_spared)
+
+    def _may_have_faults(self, task: ScreeningTask, model: FailureModel) -> bool:
+        """Return whether a failure may add a loop or duplicate. Topic classes are needed only if the ports show one."""
+        known = self._criteria.known
+        assert known is not None
+        query = ToleranceQuery(model, faults_need=model.conditions.every((moves_anything(model), model.first_picks)))
+        if query.faults_need == NEVER:
+            return False
+
+        def has_fault() -> bool:
+            session = self._open(task, query)
+            if facts := [*known.facts(query)]:
+                session.require(Every(facts))
+            return session.find() is not None
+
+        add_port_faults(query)
+        # Only a class shows which copies belong to a known loop.
+        if not query.copies or not (known.looping or has_fault()):
+            return False
+        return not refine_faults(query) or has_fault()
+
+    def _open(self, task: ScreeningTask, query: ToleranceQuery) -> SolverSession:
+        """Load a query, and restrict it to the failures whose first unit is in the share of a task."""
+        session = self._outcomes.cross_check.open_search(query.script())
+        if task.shares > 1:
+            units, share = [*query.model.variables.values()], _share_of(task, query.model)
+            session.require(Every([Some(units[share.start : share.stop]), *map(No, units[: share.start])]))
+        return session
+
+
+def _share_of(task: ScreeningTask, model: FailureModel) -> range:
+    """Return the positions of the units of failure in the share of a task."""
+    count = len(model.variables)
+    return range(count * task.share // task.shares, count * (task.share + 1) // task.shares)
+
+
+def _large_groups(outcomes: Outcomes, requirements: Sequence[Requirement], model: FailureModel) -> dict[int, list[int]]:
+    """Return the positions of each large group with one outline in which the same numbered parts may fail."""
+    if len(requirements) < MANY_ALIKE:
+        return {}
+    exposure = cache(model.exposure)
+    groups: dict[Hashable, list[int]] = defaultdict(list)
+    for position, requirement in enumerate(requirements):
+        if (outline := outcomes.outlines.of(requirement)) is not None:
+            groups[outline.number, *map(exposure, outline.parts)].append(position)
+    return {group[0]: group for group in groups.values() if len(group) >= MANY_ALIKE}
+
+
+def _divided(items: Sequence[T], most: int) -> list[Sequence[T]]:
+    """Cut a sequence into at most `most` pieces of nearly equal length."""
+    count = min(len(items), most)
+    return [items[len(items) * number // count : len(items) * (number + 1) // count] for number in range(count)]

@@ -1,0 +1,58 @@
+"""Gives the check of each requirement its own time limit, so that an expensive one leaves the others decided."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+from typing import TypeVar
+
+from momlint.base.clock import limited
+
+T = TypeVar("T")
+#: After this many timeouts, each check gets only this share of the limit. Thousands of requirements may be expensive.
+MANY_TIMEOUTS, REDUCED_SHARE = 5, 0.1
+
+
+@dataclass
+class RequirementLimits:
+    """The limit of one requirement in one scenario, in CPU seconds. With None, only an enclosing limit applies.
+
+    A requirement is *overdue* once it has exceeded its limit. It is then undecided, and no later scenario checks it.
+    """
+
+    seconds: float | None = None
+    #: The limit that each overdue requirement has exceeded, by key.
+    overdue: dict[str, float] = field(default_factory=dict)
+    #: The overdue requirements that were not checked, because one with the same outline stood for them.
+    represented: set[str] = field(default_factory=set)
+    timeouts: int = 0
+
+    @property
+    def current(self) -> float:
+        """Return the limit of the next check."""
+        assert self.seconds is not None
+        return self.seconds if self.timeouts < MANY_TIMEOUTS else self.seconds * REDUCED_SHARE
+
+    def attempt(self, check: Callable[[], T], key: str | None = None) -> T | None:
+        """Return the result of a check, or None after a timeout. That makes the requirement with `key` overdue."""
+        if self.seconds is None:
+            return check()
+        seconds = self.current
+        result = limited(seconds, check)
+        if result is None:
+            self.timeouts += 1
+            if key is not None:
+                self.overdue[key] = seconds
+        return result
+
+    def extend(self, first: str, others: Iterable[str]) -> None:
+        """Make the requirements that `first` stands for overdue, if it is."""
+        if first in self.overdue:
+            for key in others:
+                if key not in self.overdue:
+                    self.overdue[key] = self.overdue[first]
+                    self.represented.add(key)
+
+    def copy(self) -> RequirementLimits:
+        """Return the same limits for checks that must not change these."""
+        return RequirementLimits(self.seconds, {**self.overdue}, {*self.represented}, self.timeouts)

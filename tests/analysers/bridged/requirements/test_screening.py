@@ -1,0 +1,48 @@
+"""Compares the screening of tolerated failures and the reductions of scenarios with the walker."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from momlint.analysers.bridged.failure_search import screening, suspects
+from momlint.analysers.bridged.failure_search.screening import Risks, Screening
+from momlint.analysers.bridged.fault_tolerance import survival
+from tests.analysers.bridged.requirements.comparison import disagreements
+from tests.analysers.bridged.requirements.expected import expected_of
+from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
+from tests.support.budget import ALL
+
+pytestmark = pytest.mark.slow
+
+SEEDS = range(2_000 if ALL else 20)
+
+
+def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # These small topologies get the reductions of large ones.
+    monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
+    monkeypatch.setattr(screening, "MANY_ALIKE", 2)
+    monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+    seen, in_one_process = Counter[str](), Screening.risks
+
+    def divided(self: Screening, spread: None) -> Risks:
+        whole, parts = Risks(), Risks()
+        for risks, tasks in ((whole, self.tasks(1)), (parts, self.tasks(2 + seed % 3))):
+            for task in tasks:
+                risks.add(self.answer(task))
+        assert parts == whole, seed
+        seen["at risk" if whole.requirements else "safe"] += 1
+        seen["faults"] += "faults" in whole.kinds
+        return in_one_process(self, spread)
+
+    monkeypatch.setattr(Screening, "risks", divided)
+    for seed in SEEDS:
+        monkeypatch.setattr(screening, "MAX_BLOCKS", 32 if seed % 2 else 2)
+        deployment = hubs_with_leaves(Random(seed))
+        expected = expected_of(deployment)
+        assert not disagreements(deployment, expected, tmp_path, None), seed
+        seen["one differs"] += len(expected.violated) % 3 != 0
+    assert min(seen["at risk"], seen["safe"], seen["one differs"]) > len(SEEDS) / 10, seen
