@@ -201,12 +201,18 @@ def _routed_scope(scenarios: int, proof: Proof) -> str:
 def _exemptions(report: Report, *, is_brief: bool) -> Iterator[str]:
     # The proof also counts the routes that have no entry, but counts a route only once if several topics use it.
     exempt = max(sum(requirement.exempt for requirement in report.verdict.requirements), report.proof.exempt_routes)
-    if exempt == 1:
-        yield "1 route is exempt in a scenario."
-    elif exempt and is_brief:
-        yield f"{exempt:,} routes are exempt in a scenario."
+    if exempt == 1 or (exempt and is_brief):
+        yield f"{counted(exempt, 'route is', 'routes are')} exempt in {_exempting_scenario(report.verdict, exempt)}."
     elif exempt:
         yield f"{exempt:,} routes are exempt, counted once for each scenario."
+
+
+def _exempting_scenario(verdict: Verdict, exempt: int) -> str:
+    """Name the scenario of the exempt routes, if the verdict lists them all and they share one."""
+    match [*{route.colour for route in verdict.exemptions}]:
+        case [str(colour)] if len(verdict.exemptions) >= exempt:
+            return f"scenario `{colour}`"
+    return "a scenario"
 
 
 def _unchecked_delivery(proof: Proof) -> Iterator[str]:

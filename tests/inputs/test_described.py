@@ -279,7 +279,7 @@ def test_the_verdict_says_which_routes_it_does_not_cover():
     required = REQUIRED.replace("[edge]", '["edge*"]')
     write({"edge2.conf": mosquitto("hub:1883")})
     write({"topology.yaml": HEADER + required + "failures: {colours: {normal: [], cut: [edge.c0]}}\n"})
-    assert "and 1 failure scenario (`cut`). 1 route is exempt in a scenario." in verdict(check(ignore=["MOM506"]))
+    assert "and 1 failure scenario (`cut`). 1 route is exempt in scenario `cut`." in verdict(check(ignore=["MOM506"]))
 
 
 def artemis(name, upstream=None, pulled=(), divert=None):

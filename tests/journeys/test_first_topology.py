@@ -50,6 +50,21 @@ def test_the_verdict_cites_the_reported_fault_of_a_default_route():
     assert report.verdict.requirements[0].reason.endswith("(MOM303)")
 
 
+def test_the_verdict_names_the_only_colour_with_exempt_routes(run, tmp_path):
+    assert "1 route is exempt in scenario `blue`." in run("check", str(FILE)).out
+    (tmp_path / "t.yaml").write_text(FIRST.replace("  green: []", "  green: []\n  grey: [bern]"))
+    assert "2 routes are exempt in a scenario." in run("check", str(tmp_path / "t.yaml")).out
+
+
+@pytest.mark.parametrize(("red", "is_needed"), [("oslo--bern", True), ("bern--riga", False)])
+def test_the_help_for_a_detour_keeps_a_path_that_a_colour_needs(red, is_needed):
+    text = WITHOUT_FAILURES + f"colours: {{green: [], red: [{red}]}}\n"
+    text += "routing: {protocol: tables, tables: {oslo: {riga: [bern, riga]}, riga: {bern: [bern]}}}"
+    (detour,) = [finding for finding in momlint.check_text(text).findings if finding.code == "MOM305"]
+    assert ("works in scenario `red`" in detour.help) == is_needed
+    assert ("use `bern` as next hop" in detour.help) != is_needed
+
+
 def test_the_help_for_a_missing_standby_works():
     text = FIRST.replace("single-link", "single-broker") + "  takeover: {riga: bern%s}"
     entries = ""

@@ -6,6 +6,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
@@ -14,6 +15,7 @@ from momlint.analysers.routed.diagnosis.blame import Columns
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import row as row_subject
 from momlint.analysers.routed.overlay.detours import longer_entries, walks_through
+from momlint.analysers.routed.overlay.following import walk as follow
 from momlint.analysers.routed.overlay.form import NO_ROW
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.tables import next_hops
@@ -62,7 +64,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
             context.row_place(row),
             phrase("detour", broker=context.name(location), names=listed(names), to=to, via=context.name(via)),
             label=f"the shortest path is {arrow(context.names(better))}",
-            help=f"use `{context.name(via)}` as next hop, or set link costs that make this path the shortest",
+            help=_advice(context.name(via), _colour_that_needs_detour(context, columns, location, dests)),
             data={
                 "broker": context.name(location),
                 "via": to,
@@ -86,6 +88,28 @@ def longer_routes(context: CheckContext) -> tuple[NDArray[np.bool_], NDArray[np.
     _, row_of = next_hops(context.overlay, colour)
     configured = row_of != NO_ROW
     return longer_entries(context.overlay, colour, np.flatnonzero(configured.any(axis=1))) & configured, row_of
+
+
+def _advice(via: str, needed_in: str | None) -> str:
+    costs = "set link costs that make this path the shortest"
+    if needed_in is None:
+        return f"use `{via}` as next hop, or {costs}"
+    return f"{costs}; this path works in scenario `{needed_in}`, and the shorter one fails there"
+
+
+def _colour_that_needs_detour(context: CheckContext, columns: Columns, broker: int, dests: list[int]) -> str | None:
+    """Return the first declared colour that breaks the shortest path from `broker`, but not its configured route."""
+    overlay, declared = context.overlay, context.named_colours
+    for dest in dests:
+        is_broken = np.zeros(declared, np.bool_)
+        for tail, head in pairwise(_shortest_walk(columns, broker, dest)):
+            links = overlay.arc_link[(overlay.arc_tail == tail) & (overlay.arc_head == head)]
+            is_broken |= overlay.failed_link[:declared, links].all(axis=1) | overlay.failed_broker[:declared, head]
+        for colour in np.flatnonzero(is_broken).tolist():
+            path = follow(overlay, colour, broker, dest)
+            if path.end == "arrived" and path.rows[0] == overlay.base_row[dest, broker]:
+                return context.colour_name(colour)
+    return None
 
 
 def _shortest_walk(columns: Columns, source: int, dest: int) -> list[int]:
