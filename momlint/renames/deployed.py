@@ -26,6 +26,7 @@ class DeployedNames:
         self._folders = service_folders(files)
         self._uses: dict[tuple[str, int, str], list[NameMention]] = defaultdict(list)
         self._brokers: dict[Service, set[tuple[str, str]]] = defaultdict(set)
+        self._clients: dict[str, set[Service]] = defaultdict(set)
         self.bindings: list[NameMention] = []
         #: The folders of the Compose projects that start a broker.
         self.stacks: set[str] = set()
@@ -52,15 +53,21 @@ class DeployedNames:
                 brokers=frozenset().union(*(use.brokers for use in uses)),
                 is_shown=all(use.is_shown for use in uses),
             )
-        clients = [client for client in self._brokers if client.is_same(service)]
+        candidates = {client for key in service.keys for client in self._clients.get(key, ())}
+        clients = [client for client in candidates if client.is_same(service)]
         if not service.workloads:
             service = service._replace(workloads=frozenset().union(*(client.workloads for client in clients)))
         return mention._replace(service=service, brokers=frozenset().union(*map(self._brokers.__getitem__, clients)))
 
     def _add_clients(self, unit: Deployment, opened: Opened, network: Network, built: Mapping[str, str]) -> None:
+        hops_of = defaultdict(list)
+        for hop in network.client_hops:
+            hops_of[hop.client].append(hop)
         for application in network.attached.applications:
             service = Service(frozenset([application.name]), built.get(application.owner.id, ""))
-            hops = [hop for hop in network.client_hops if hop.client == application.name and hop.node]
+            for key in service.keys:
+                self._clients[key].add(service)
+            hops = [hop for hop in hops_of[application.name] if hop.node]
             for session in application.sessions:
                 nodes = [
                     node for hop in hops if hop.protocol == session.protocol for node in (hop.node, *hop.other_nodes)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import posixpath
 import re
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from functools import partial
+from functools import lru_cache, partial
 from typing import Final, NamedTuple
 
 from momlint.base.environments import are_apart, environments_in
@@ -19,6 +20,7 @@ from momlint.products.nats import subjects
 from momlint.renames.cues import has_variable_cue
 from momlint.renames.deployed import DeployedNames
 from momlint.renames.files import is_settings
+from momlint.renames.indexes import MentionIndex, NamesByWord
 from momlint.renames.mentions import WILDCARD, NameMention, Replacement
 from momlint.renames.services import nearest_folder
 from momlint.report.masking import MASK
@@ -75,33 +77,61 @@ class OneSidedRename(NamedTuple):
         return graded(problem, "one of these mentions is unused, or the two sides exchange no messages")
 
 
+class _Nearby(NamedTuple):
+    """The mentions of an index that may be about the same objects as an `edited` one."""
+
+    edited: NameMention
+    mentions: MentionIndex
+    deployed: DeployedNames
+
+    def meeting(self, name: str) -> Iterator[NameMention]:
+        """Yield those that have a topic in common with a name."""
+        for mention in self.mentions.named(name, self.edited):
+            if names_meet(mention.name, name) and _may_meet(self.edited, mention, self.deployed):
+                yield mention
+
+    def setting(self, variables: Collection[str]) -> Iterator[NameMention]:
+        """Yield those that set one of some variables."""
+        candidates = self.mentions.setting(variables, self.edited)
+        return (mention for mention in candidates if _may_meet(self.edited, mention, self.deployed))
+
+
 def one_sided_renames(
     replacements: Sequence[Replacement], mentions: Sequence[NameMention], deployed: DeployedNames
 ) -> Iterator[OneSidedRename]:
     """Yield one rename for each old name and service. `mentions` are those of the work tree."""
-    placed = [*map(deployed.placed, mentions)]
+    placed, bindings = MentionIndex(map(deployed.placed, mentions)), MentionIndex(deployed.bindings)
     edits = [Replacement(old_name, deployed.placed(mention)) for old_name, mention in replacements]
-    reported: dict[str, list[NameMention]] = {}
+    reported: dict[str, MentionIndex] = defaultdict(MentionIndex)
     for old_name, edited in sorted(edits, key=lambda edit: not edit.mention.is_shown):
-        earlier = reported.setdefault(old_name, [])
+        earlier = reported[old_name].near(edited)
         if any(edited.service.is_same(other.service) and _may_meet(edited, other, deployed) for other in earlier):
             continue
-        nearby = [mention for mention in placed if _may_meet(edited, mention, deployed)]
-        bindings = [binding for binding in deployed.bindings if _may_meet(edited, binding, deployed)]
-        if not _is_overridden(edited, nearby) and (rename := _rename(old_name, edited, nearby, bindings)):
-            earlier.append(edited)
+        nearby = _Nearby(edited, placed, deployed)
+        if _is_overridden(edited, nearby):
+            continue
+        if rename := _rename(old_name, edited, nearby, _Nearby(edited, bindings, deployed)):
+            reported[old_name].add(edited)
             yield rename
 
 
 def may_mention(file: str, text: str, names: Collection[str]) -> bool:
-    """Return whether a file may have one of some names, a filter for it, or a variable that overrides it."""
+    """Return whether a file may have one of some names, a filter for it, or a variable that overrides it.
+
+    Pass the same frozen set of `names` for all files, so that they are indexed once.
+    """
     if is_settings(file) and has_variable_cue(text):
         return True
-    for name in names:
+    for name in _indexed(frozenset(names)).candidates(text):
         ends = [""] if is_settings(file) or WILDCARD.search(name) else "\"'`}"
         if any(max(WILDCARD.split(name), key=len).strip("./") + end in text for end in ends):
             return True
     return any(names_meet(match[0], name) for match in _FILTER.finditer(text) for name in names)
+
+
+@lru_cache(maxsize=1)
+def _indexed(names: frozenset[str]) -> NamesByWord:
+    return NamesByWord(names)
 
 
 def names_meet(first: str, second: str) -> bool:
@@ -116,19 +146,15 @@ def names_meet(first: str, second: str) -> bool:
     return topics.may_meet([topics.words_of(first)], [topics.words_of(second)])
 
 
-def _rename(
-    old_name: str, edited: NameMention, nearby: Sequence[NameMention], bindings: Sequence[NameMention]
-) -> OneSidedRename | None:
-    with_new = (mention for mention in nearby if names_meet(mention.name, edited.name))
-    if any(not mention.service.is_same(edited.service) for mention in with_new):
+def _rename(old_name: str, edited: NameMention, nearby: _Nearby, bindings: _Nearby) -> OneSidedRename | None:
+    if any(not mention.service.is_same(edited.service) for mention in nearby.meeting(edited.name)):
         return None
-    old_bindings = [binding for binding in bindings if names_meet(binding.name, old_name)]
+    old_bindings = [*bindings.meeting(old_name)]
     # A queue and its key often share a name. If no binding has the old one, its publishers reach nothing.
     may_lose_key = edited.cue.noun == "queue" and not old_bindings
-    if any(names_meet(binding.name, edited.name) for binding in bindings) and not may_lose_key:
+    if any(bindings.meeting(edited.name)) and not may_lose_key:
         return None
-    with_old = [mention for mention in nearby if names_meet(mention.name, old_name)]
-    with_old = [mention for mention in with_old if not _is_overridden(mention, nearby)]
+    with_old = [mention for mention in nearby.meeting(old_name) if not _is_overridden(mention, nearby)]
     own = [mention for mention in with_old if mention.service.is_same(edited.service)]
     others = [mention for mention in with_old if mention not in own]
     others = [mention for mention in others if not (_may_supply(edited, mention) or _may_supply(mention, edited))]
@@ -150,12 +176,12 @@ def _is_shown_route(edited: NameMention, kept: NameMention) -> bool:
     return edited.is_shown and kept.is_shown and {edited.cue.direction, kept.cue.direction} == {"reads", "writes"}
 
 
-def _is_overridden(default: NameMention, nearby: Sequence[NameMention]) -> bool:
+def _is_overridden(default: NameMention, nearby: _Nearby) -> bool:
     """Return whether a variable of a mention's own service, or a shared one, takes its place."""
     if default.is_shown or not default.overridden_by:
         return False
-    for setting in nearby:
-        if setting.variable in default.overridden_by and setting != default:
+    for setting in nearby.setting(default.overridden_by):
+        if setting != default:
             service = setting.service
             is_shared = not service.workloads if service.platform else _contains(service.folder, default.file)
             if is_shared or service.is_same(default.service):

@@ -33,6 +33,11 @@ class Service(NamedTuple):
             return self == other
         return not self.labels().isdisjoint(other.labels())
 
+    @property
+    def keys(self) -> set[str]:
+        """Return names of which a service shares at least one with any workload that `is_same`."""
+        return {*self.workloads, *self.labels(), self.folder} - {""}
+
     def labels(self) -> set[str]:
         """Return its names, without separators and without the words that many services have."""
         names = {*self.workloads, *self.images} or {posixpath.basename(self.folder)}

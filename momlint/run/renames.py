@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 
 from momlint.base.old_files import old_name
+from momlint.findings import CheckedRequirement, Span
 from momlint.inputs.model import Unit
 from momlint.lint import FileResult, Options
 from momlint.lint.results import add_problem
@@ -70,22 +72,27 @@ class RenameCheck:
         from momlint.renames.deployed import DeployedNames  # These load the readers, which the hook seldom needs.
         from momlint.renames.rule import may_mention, one_sided_renames
 
-        names = {name for old, mention in replacements for name in (old, mention.name)}
+        names = frozenset(name for old, mention in replacements for name in (old, mention.name))
         mentions: list[NameMention] = []
         for file in self.scanned(self.edited.present, is_scanned):
             if (text := self._read(file)) and may_mention(file, text.text, names):
                 mentions += mentions_in(file, text.lines)
         deployed = DeployedNames(units, self._options.workspace(), self.edited.present)
         own = FileResult()
+        requirements: dict[str, list[CheckedRequirement]] = defaultdict(list)
+        for result in results:
+            requirements[result.name] += result.proof.requirements
         for rename in one_sided_renames(replacements, mentions, deployed):
-            required = (result.proof.requirements for result in results if result.name in rename.deployments)
+            required = (requirements[name] for name in sorted(rename.deployments))
             broken = [entry for entries in required for entry in entries if rename.breaks(entry)]
             add_problem(own, rename.problem(broken), rename.edited.file, self._options)
             own.findings[-1] = replace(own.findings[-1], concerns=frozenset(entry.id for entry in broken))
-        places = [(finding.file, finding.span) for finding in own.findings]
-        places += ((finding.related[0].file, finding.related[0].span) for finding in own.findings)
-        for file in {file for file, _ in places}:
-            own.sources[file] = showing_only([span for name, span in places if name == file], file, self.lines(file))
+        spans: dict[str, list[Span]] = defaultdict(list)
+        for finding in own.findings:
+            spans[finding.file].append(finding.span)
+            spans[finding.related[0].file].append(finding.related[0].span)
+        for file, own_spans in spans.items():
+            own.sources[file] = showing_only(own_spans, file, self.lines(file))
         return own
 
     def scanned(self, files: Collection[str], is_wanted: Callable[[str], bool]) -> Iterator[str]:

@@ -38,6 +38,7 @@ class ManifestRepository:
         self._documents: dict[tuple[str, bool], list[Table]] = {}
         self._sources: dict[str, PackagingFile] = {}
         self._containing: dict[str, list[str]] = {}
+        self._defining: dict[str, list[str]] = {}
         #: The error in each file that has a malformed document.
         self.errors: dict[str, Invalid] = {}
 
@@ -73,6 +74,12 @@ class ManifestRepository:
         pattern = rb"(?s)\A" + b"".join(b"(?=.*%b)" % re.escape(word) for word in words)
         files = self.files.search(pattern, lambda data: all(map(data.__contains__, words)))
         return [file for file in files if file.endswith(YAML)]
+
+    def defining(self, kind: str) -> list[str]:
+        """Return the sorted absolute paths of the YAML files that have an object of a kind."""
+        if kind not in self._defining:
+            self._defining[kind] = sorted(map(os.path.abspath, self.having(f"kind: {kind}".encode())))
+        return self._defining[kind]
 
     def containing(self, word: str) -> list[str]:
         """Return the files of any type that contain a word."""

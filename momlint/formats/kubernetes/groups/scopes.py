@@ -7,6 +7,7 @@ objects of the same kind as the project's broker.
 from __future__ import annotations
 
 import os
+from bisect import bisect_left
 
 from momlint.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.formats.kubernetes.parsing.manifests import Manifest
@@ -18,10 +19,14 @@ def plain_scope(project: Project, main: Manifest, repository: ManifestRepository
     """Return the scope of plain manifests, or an empty string if no other file has their main kind of object."""
     project_files = {os.path.abspath(file) for file in project.texts}
     resource = next((resource for resource in main.resources if resource in main.relevant), None)
-    namesakes = repository.having(f"kind: {resource.kind}".encode()) if resource else []
-    others = [os.path.abspath(file) for file in namesakes if os.path.abspath(file) not in project_files]
-    if not others:
+    namesakes = repository.defining(resource.kind) if resource else []
+    if all(file in project_files for file in namesakes):
         return ""
     folder = folder_of(project.file)
-    is_shared = any(file.startswith(os.path.join(os.path.abspath(folder), "")) for file in others)
-    return project.file if is_shared else folder
+    prefix = os.path.join(os.path.abspath(folder), "")
+    for position in range(bisect_left(namesakes, prefix), len(namesakes)):
+        if not namesakes[position].startswith(prefix):
+            break
+        if namesakes[position] not in project_files:
+            return project.file
+    return folder
