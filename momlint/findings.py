@@ -307,6 +307,8 @@ class Finding:
     #: As in `Problem`.
     doubts: tuple[str, ...] = field(default=(), hash=False, compare=False, repr=False)
     shared_entry: SharedEntry | None = field(default=None, hash=False, compare=False, repr=False)
+    #: With ``--base``: whether its client had a fault in the base, or the change edits the cause of a broker's doubt.
+    stays_warning: bool = field(default=False, hash=False, compare=False, repr=False)
     #: The findings with the same cause, which the report omits. Workers do not send this field, so it must be the last.
     repeats: tuple[Finding, ...] = field(
         default=(), hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import fields_of, phrases_in, reason_of
 from momlint.checks.certainty import confirmed
 from momlint.findings import Finding, Severity
 from momlint.lint import FileResult, Options
@@ -35,7 +36,8 @@ def without_repeats(
 ) -> list[Finding]:
     """Return the `own` findings of a comparison, without those of the `breaks` that another rule reports.
 
-    If that rule only warns about an error, its finding becomes an error, also in the `results`.
+    If that rule only warns about an error, its finding becomes an error, also in the `results`. A doubt that
+    the change introduces keeps the warning, and so does a fault in the base.
     """
     kept = [*own]
     citing = _by_line([kept, *(result.findings for result in results)])
@@ -47,26 +49,35 @@ def without_repeats(
         broken = by_edit[Place(*finding.stable_location).line]
         clients.update(broken.clients)
         lines = dict.fromkeys(place.line for place in (broken.edit, *broken.places))
-        if others := [entry for line in lines for entry in citing.get(line, ())]:
+        if others := [entry for key in (*lines, broken.broker) for entry in citing.get(key, ())]:
             repeats.add(position)
             is_error = with_severity(finding, options.severities).severity is Severity.ERROR
-            if is_error and all(other.finding.severity is not Severity.ERROR for other in others):
-                others[0].findings[others[0].position] = _as_error(others[0].finding)
+            first = others[0]
+            is_reported = any(other.finding.severity is Severity.ERROR for other in others)
+            if is_error and not is_reported and not first.finding.stays_warning:
+                first.findings[first.position] = _as_error(first.finding)
     for position, finding in enumerate(own):
         if finding.reason == "client-no-longer-checked" and finding.data["client"] in clients:
             repeats.add(position)
     return [finding for position, finding in enumerate(kept) if position not in repeats]
 
 
-def _by_line(lists: Sequence[list[Finding]]) -> dict[tuple[str, int], list[_Entry]]:
-    """Index the warnings and errors about connections by the lines that they cite."""
-    citing = defaultdict(list)
+def _by_line(lists: Sequence[list[Finding]]) -> dict[Hashable, list[_Entry]]:
+    """Index the warnings and errors about connections by the lines that they cite, and by a stopped broker."""
+    citing: dict[Hashable, list[_Entry]] = defaultdict(list)
     for findings in lists:
         for position, finding in enumerate(findings):
             if finding.code in _CONNECTION_RULES and not finding.is_hidden and finding.severity is not Severity.NOTE:
-                for line in _lines_of(finding):
-                    citing[line].append(_Entry(findings, position))
+                for key in (*_lines_of(finding), *stopped_brokers(finding)):
+                    citing[key].append(_Entry(findings, position))
     return citing
+
+
+def stopped_brokers(finding: Finding) -> Iterator[str]:
+    """Yield the name of the broker that a finding reports as scaled to zero."""
+    for part in phrases_in(finding.phrase):
+        if reason_of(part) == "broker-without-replicas":
+            yield fields_of(part)["broker"]
 
 
 def _lines_of(finding: Finding) -> Iterator[tuple[str, int]]:

@@ -10,9 +10,11 @@ verdict:
 why: >-
   A field of a broker, its storage or a store has changed. Either momlint has no rule for that field, or the repository
   does not determine its value. The edit may therefore lose data or be refused.
-  The same holds for an object that unread input may still declare. Only `check --base` runs this rule.
+  The same holds for an object that unread input may still declare, and for a client that was checked in the base and no
+  longer is. Only `check --base` runs this rule.
 remedy: >-
   Supply an unknown value with `--var`. Otherwise consult the product's manual, or what the deploying tool plans.
+  For a client, make sure that it still reaches a broker, or that it needs none.
 mend: >-
   No automatic fix: the files do not show what the running system holds.
 base: |

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from momlint.base.hosts import is_internal, is_loopback, service_of
 from momlint.base.old_files import old_name
-from momlint.base.phrasing import fields_of, listed, phrase, phrases_in, reason_of
+from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import real_path
 from momlint.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.checks.certainty import graded
@@ -35,6 +35,7 @@ from momlint.run.affected import is_within
 from momlint.run.regressions.additions import is_document
 from momlint.run.regressions.containers import changed_variables, commands_in
 from momlint.run.regressions.revisions import Client, Contents, Revisions, places_of
+from momlint.run.repeated_connections import stopped_brokers
 
 _Location = tuple[str, Span]
 #: A finding locates this many of the other callers.
@@ -141,8 +142,7 @@ class LostConnections:
     @cached_property
     def _stopped_brokers(self) -> set[str]:
         """Return the brokers that a finding reports as scaled to zero."""
-        clauses = (part for finding in self._findings for part in phrases_in(finding.phrase))
-        return {fields_of(part)["broker"] for part in clauses if reason_of(part) == "broker-without-replicas"}
+        return {name for finding in self._findings for name in stopped_brokers(finding)}
 
     def _client_outcomes(self, unit: Deployment) -> Iterator[_Loss | Problem]:
         old = self._revisions.old.contents(unit)

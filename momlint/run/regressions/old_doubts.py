@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import Final
 
@@ -61,6 +62,8 @@ def raise_regressions(revisions: Revisions, results: Sequence[FileResult]) -> No
             for position, finding in enumerate(result.findings):
                 if finding.doubts and doubts.cover(finding):
                     result.findings[position] = confirmed(finding, "the base revision connects")
+                elif finding.doubts and doubts.excuse(finding):
+                    result.findings[position] = replace(finding, stays_warning=True)
 
 
 def _is_touched(unit: Deployment, predecessor: Deployment, edited: Collection[str]) -> bool:
@@ -105,6 +108,12 @@ class _OldDoubts:
         if "client" in finding.data:
             return self._covers_client(finding, others)
         return self._default_doubts.issuperset(others)
+
+    def excuse(self, finding: Finding) -> bool:
+        """Return whether a client had a fault already, or the change edits the cause of a doubt about its broker."""
+        if "client" in finding.data and finding.data["client"] in self._faulty_clients:
+            return True
+        return any(self._broker_edits.get(doubt, ()) is None for doubt in finding.doubts)
 
     def _held(self, finding: Finding) -> bool:
         """Return whether the connections that a finding stops worked in the base revision."""

@@ -11,11 +11,11 @@ pytestmark = pytest.mark.usefixtures("repository")
 WRONG_HOST, WRONG_PORT = AMQP_URL.replace("@bus", "@queue"), AMQP_URL.replace("5672", "5699")
 
 
-def severity_with_base(before, edits):
-    """Return the severity of the fault that is a warning without a base."""
-    report = check_edit(before, edits)
+def severity_with_base(before, edits, ignore=("MOM854",)):
+    """Return the severity of the fault that is a warning without a base. MOM854 has its own reasons to raise it."""
+    report = check_edit(before, edits, ignore=ignore)
     assert [finding.severity for finding in check().findings if finding.code == "MOM808"] == ["warning"]
-    (finding,) = (finding for finding in report.findings if finding.code in ("MOM808", "MOM851"))
+    (finding,) = (finding for finding in report.findings if finding.code in ("MOM808", "MOM854"))
     return finding.severity
 
 
@@ -83,7 +83,7 @@ def test_a_file_that_the_application_may_ignore(url, image, severity):
 @pytest.mark.parametrize(("old_file", "severity"), [("secret.env", "error"), ([], "warning")])
 def test_variables_that_were_not_read(old_file, severity):
     before = shop(bus=broker(env_file=old_file))
-    assert severity_with_base(before, shop(WRONG_PORT, bus=broker(env_file="secret.env"))) == severity
+    assert severity_with_base(before, shop(WRONG_PORT, bus=broker(env_file="secret.env")), ignore=()) == severity
 
 
 @pytest.mark.slow
