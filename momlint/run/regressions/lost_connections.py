@@ -69,6 +69,7 @@ class LostConnections:
     def __init__(self, revisions: Revisions, findings: Sequence[Finding]) -> None:
         self._revisions, self._findings = revisions, findings
         self._sessions: Counter[str] = Counter()
+        self._attached: set[str] = set()
         self._answered: set[PeerKey] = set()
         #: The new deployment of each link whose address leads to no broker.
         self._unanswered: dict[PeerKey, Deployment] = {}
@@ -77,6 +78,10 @@ class LostConnections:
         for package in (package for unit in revisions.old.units for package in unit.packages):
             if os.path.basename(package.file) in KUSTOMIZATIONS:
                 self._applied[package.file].update(file for file in package.files if file != package.file)
+        old_reaches = (reach for unit in revisions.old.units for each in _clients_of(unit) for reach in each.reaches)
+        self._certain_before = {key for _, key, resolution in old_reaches if not resolution.doubt}
+        #: The other Compose file of each address that only a shared folder now leads to a broker.
+        self._paired: dict[PeerKey, str] = {}
         for unit in revisions.new.units:
             for package, clients in unit.clients:
                 for client in clients:
@@ -112,12 +117,17 @@ class LostConnections:
         """Record what a client of the work tree reaches.
 
         A broker that its kustomization no longer lists has become a project of its own, which nothing applies.
+        A broker in another Compose file of the folder may never run with the client.
         """
         applied, sessions = self._applied.get(package.file, ()), set()
         for session, key, resolution in client.reaches:
-            project = resolution.targets[0].rpartition("#")[0] if resolution.targets else ""
-            is_dropped = project in applied and project not in package.files
-            if key and not (is_dropped and not self._revisions.additions.may_supply_names):
+            project = _project_of(resolution.targets[0]) if resolution.targets else ""
+            if key is None:
+                continue
+            self._attached.add(client.id)
+            if resolution.doubt and key in self._certain_before:
+                self._paired[key] = project
+            elif project not in applied or project in package.files:
                 sessions.add(session)
                 self._answered.add(key)
         self._sessions[client.id] = max(self._sessions[client.id], len(sessions))
@@ -155,7 +165,7 @@ class LostConnections:
                 continue  # Only its project has another name.
             if losses := [*self._client_losses(unit, client, successor)]:
                 yield from losses
-            elif not self._sessions[new_id]:
+            elif new_id not in self._attached:
                 yield self._note(client, successor)
 
     def _successor(self, client: Client) -> _Successor | None:
@@ -220,6 +230,7 @@ class LostConnections:
                 at = real_place(successor.project, application.owner.file_of(address.at), address.at.span)
                 guesses = (*old.opened.guesses, *successor.project.guesses)
                 doubt = self._guess_doubt(guesses, at, address) or self._client_doubt(client, successor)
+                doubt = doubt or self._pairing_doubt(keys[0], application.name)
                 target = targets[address.host, address.port][0]
                 yield _Loss(application.name, address.host, at, *_definition(old, target), doubt, is_client=True)
 
@@ -252,11 +263,12 @@ class LostConnections:
         is_qualified_name = broker.pod and service_of(address.host, "")[1] == broker.pod.namespace.name
         if not (is_internal(address.host) or is_qualified_name) or self._may_be_replaced:
             return False
-        homes = {(package.file, package.variant) for package in unit.packages}
+        home = _project_of(targets[0])
+        homes = {(package.file, package.variant) for package in unit.packages if package.file == home}
         brokers = ((target, variant) for target in targets for _, variant in homes)
         if not self._new_brokers.isdisjoint(brokers):
             return False  # The broker still runs, and has only lost the name.
-        dropped = self._applied.get(targets[0].rpartition("#")[0], ())
+        dropped = self._applied.get(home, ())
         for host in (address.host, service_of(address.host, "")[0]):
             takers = self._holders[host] - (self._old_holders[host] - homes)
             if any(file not in dropped for file, _ in takers):
@@ -291,7 +303,7 @@ class LostConnections:
         written = text.lines[span.start.line - 1 : span.end.line] if text else ()
         is_literal = address.host in "".join(written).lower()
         for guess in guesses:
-            if guess.kind in (GuessKind.VALUES, GuessKind.UNKNOWN_VALUES):
+            if guess.kind is GuessKind.VALUES:
                 return guess.doubt
             if guess.file and (guess.file in (file, *self._revisions.edited) or not is_literal):
                 return guess.doubt
@@ -307,6 +319,17 @@ class LostConnections:
         if is_same and not has_new_code and not changed_variables(before, after):
             return ""
         return f"the same change makes `{client.application.name}` stop using this address"
+
+    def _pairing_doubt(self, key: PeerKey, client: str) -> str:
+        """Return a doubt if another Compose file has the broker. One that has the client too is an alternative."""
+        file = self._paired.get(key)
+        if file is None:
+            return ""
+        projects = (self._revisions.new.projects[package] for package in self._packages.get(file, []))
+        services = (service for project in projects if project.file == file for service in project.services)
+        if any(service.name == client for service in services):
+            return ""
+        return f"it runs with `{os.path.basename(file)}`, which has that service"
 
     def _is_edited(self, folder: str) -> bool:
         """Return whether the change edits a file in a build context, other than documentation and packaging."""
@@ -339,6 +362,11 @@ class LostConnections:
 
 def _clients_of(unit: Deployment) -> Iterator[DeployedClient]:
     return (client for _, clients in unit.clients for client in clients)
+
+
+def _project_of(broker: str) -> str:
+    """Return the main file of the project in the id of a packaged broker."""
+    return broker.rpartition("#")[0]
 
 
 def _answered_sessions(client: DeployedClient) -> set[int]:

@@ -21,6 +21,7 @@ pytestmark = pytest.mark.usefixtures("repository")
 
 ERROR = ["MOM808 error"]
 SHOP = {"compose.yaml": compose(bus=broker(), orders=application())}
+INFRASTRUCTURE = compose(post=broker(container_name="bus"))
 EXTERNAL = {"AMQP_URL": "amqp://app:fern-moss-71@mq.example.com:5672"}
 
 
@@ -83,6 +84,22 @@ def test_a_client_loses_one_of_its_two_brokers():
     before = {"compose.yaml": compose(bus=broker(), events=broker("nats"), orders=orders)}
     (finding,) = check_edit(before, {"compose.yaml": compose(bus=broker(), orders=orders)}).findings
     assert (finding.severity, finding.data["broker"]) == ("error", "events")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        (SHOP["compose.yaml"], SHOP["compose.yaml"], ERROR),
+        (INFRASTRUCTURE, INFRASTRUCTURE, ["MOM808 warning"]),
+        (compose(web={"image": "nginx"}), compose(bus=broker()), []),
+    ],
+    ids=["alternative", "had-a-copy", "moved"],
+)
+def test_another_compose_file_has_the_broker(before, after, expected):
+    files = {"compose.shop.yaml": SHOP["compose.yaml"], "compose.other.yaml": before}
+    report = check_edit(files, {"compose.shop.yaml": compose(orders=application()), "compose.other.yaml": after})
+    assert (faults(report), notes(report)) == (expected, [])
 
 
 @pytest.mark.slow
