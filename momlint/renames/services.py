@@ -69,8 +69,13 @@ def built_folder(context: str, dockerfile: str) -> str:
     return posixpath.normpath(posixpath.dirname(dockerfile)) if context == "." else context
 
 
-def with_workloads(file: str, literals: Sequence[Literal]) -> Iterator[tuple[Literal, Service]]:
-    """Yield the values of a settings file with their workloads. Omit the declarations at a broker."""
+def with_workloads(
+    file: str, literals: Sequence[Literal], other_kinds: Collection[str] = ()
+) -> Iterator[tuple[Literal, Service]]:
+    """Yield the values of a settings file with their workloads. Omit the declarations at a broker.
+
+    Kubernetes objects of `other_kinds` count as plain settings.
+    """
     is_compose = any(literal.keys[:3:2] in (("services", "image"), ("services", "build")) for literal in literals)
     is_compose |= "compose." in posixpath.basename(file)
     parts: dict[tuple[int, str], list[Literal]] = defaultdict(list)
@@ -83,6 +88,8 @@ def with_workloads(file: str, literals: Sequence[Literal]) -> Iterator[tuple[Lit
         values = {".".join(literal.keys): literal.value for literal in part}
         text = " ".join((*values, *(literal.value for literal in part)))
         service = _compose_service(file, name, values) if is_compose else _kubernetes_service(file, values)
+        if values.get("kind") in other_kinds:
+            service = Service()
         if service is not None and not any(sign in text for sign in word_lists()["declarations"]):
             images = (value for key, value in values.items() if key.endswith("image") and service.workloads)
             service = service._replace(images=frozenset(posixpath.basename(image).split(":")[0] for image in images))

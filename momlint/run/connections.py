@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
@@ -43,9 +43,10 @@ class ConnectionCheck:
         from momlint.renames.connections.change import paired_mentions
 
         for file in replaced:
-            pairs = paired_mentions(*self._mentions_in(file))
-            if any(old.address.values != new.address.values for old, new, _ in pairs):
-                return True
+            for host_in in (lambda _: "", lambda key: "host" * key.endswith("host")):  # A variable may supply it.
+                pairs = paired_mentions(*self._mentions_in(file, host_in))
+                if any(old.address.values != new.address.values for old, new, _ in pairs):
+                    return True
         return False
 
     def check(self, base: BaseCopy | None) -> FileResult:
@@ -123,11 +124,13 @@ class ConnectionCheck:
         name = plain_name(file)
         return self._renames.lines(file if name == file else old_name(self._files.get(name, name)))
 
-    def _mentions_in(self, file: str) -> tuple[Sequence[AddressMention], Sequence[AddressMention]]:
+    def _mentions_in(
+        self, file: str, host_in: Callable[[str], str]
+    ) -> tuple[Sequence[AddressMention], Sequence[AddressMention]]:
         """Return the mentions of a file at the base and in the work tree."""
         from momlint.renames.connections.mentions import mentions_in
 
-        new = [*mentions_in(file, self._lines(file))]
+        new = [*mentions_in(file, self._lines(file), host_in)]
         if file in self._files:
-            return [*mentions_in(file, self._lines(old_name(file)))], new
+            return [*mentions_in(file, self._lines(old_name(file)), host_in)], new
         return (new if file in self._edited.old_files else []), new

@@ -11,10 +11,11 @@ from momlint.base.environments import environments_in
 from momlint.base.hosts import is_internal, is_loopback
 from momlint.base.phrasing import phrase
 from momlint.network.model import Listener
-from momlint.products.applications.keys import words_of
+from momlint.products.applications.keys import read_key, words_of
+from momlint.products.applications.table import key_table
 from momlint.renames.connections.addresses import Setting
 from momlint.renames.connections.change import BrokenConnection, Change, MentionPair, title_of
-from momlint.renames.connections.edits import Place
+from momlint.renames.connections.edits import Place, longest_word
 from momlint.renames.connections.logins import Login, logins_of
 from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.revisions import labels_of, name_at
@@ -39,6 +40,11 @@ class EditedBroker:
         if (old.names, old.forwards, old.is_stopped) != (new.names, new.forwards, new.is_stopped):
             return True
         return [*map(_outline, old.client_listeners)] != [*map(_outline, new.client_listeners)] or bool(self._relogins)
+
+    @property
+    def search_words(self) -> set[str]:
+        """Return words of which a file with one of its addresses has at least one. A variable may supply the host."""
+        return labels_of(self.old).union(longest_word(old.text) for old, _ in self._relogins if old.text)
 
     @cached_property
     def pairs(self) -> list[MentionPair]:
@@ -73,24 +79,21 @@ class EditedBroker:
 
     def alone(self, message: str, advice: str, edit: Place, doubt: str = "") -> BrokenConnection:
         """Describe an edit that needs no remaining address. It cites one if there is one, and else the broker."""
-        other, label = self.new.place, "the broker"
-        if self._staying:
-            other, label = (
-                min(self._staying, key=lambda pair: pair.new.source == "code").new.place,
-                "a client's address",
-            )
-        places = [pair.new.place for pair in self._staying]
-        return BrokenConnection(
-            message,
-            advice,
-            edit,
-            other,
-            label,
-            doubt,
-            self.new.name,
-            places,
-            self.change.workloads_with(self._staying),
-            _secrets(self.pairs),
+        broken = BrokenConnection(message, advice, edit, self.new.place, "the broker", doubt)
+        if pairs := [pair for pair in self._staying if not self._is_own(pair)]:
+            cited = min(pairs, key=lambda pair: pair.new.source == "code")
+            broken = broken._replace(other=cited.new.place, other_label="a client's address")
+        return self._about(broken, pairs)
+
+    def _about(self, broken: BrokenConnection, pairs: Sequence[MentionPair]) -> BrokenConnection:
+        """Add the facts about the clients that an edit cuts off."""
+        addresses = [pair.new.address for pair in pairs]
+        return broken._replace(
+            broker=self.new.name,
+            places=[part.place for address in addresses for part in address.parts],
+            clients=self.change.workloads_with(pairs),
+            hosts=[*{address.host.value for address in addresses}],
+            secrets=[address.password.value for address in addresses if address.password],
         )
 
     def locate(self, places: Sequence[Place], new_word: str = "", old_word: str = "") -> Place:
@@ -134,13 +137,13 @@ class EditedBroker:
         """Yield the ports that a Service no longer forwards, and those on which the broker no longer listens."""
         lost: dict[tuple[int, str], list[MentionPair]] = {}
         for pair in self._staying:
-            port, name = pair.new.address.port_number, name_at(self.new, pair.new)
+            port, name = pair.new.address.port_number or self._implied_port(pair), name_at(self.new, pair.new)
             if port is None or not name or (pair.new.address.port and self._is_overridden(pair, pair.new.address.port)):
                 continue
             if self.new.forwards.get(name):
-                if not self._running(pair):
+                if port not in self.new.forwards[name] and self._has_no_other(pair):
                     lost.setdefault((port, name.partition(".")[0]), []).append(pair)
-            elif self.has_lost_listener(port) and all(server.name == self.new.name for server in self._running(pair)):
+            elif self.has_lost_listener(port) and self._has_no_other(pair):
                 lost.setdefault((port, ""), []).append(pair)
         for (port, name), pairs in lost.items():
             if name:
@@ -155,6 +158,24 @@ class EditedBroker:
             yield from filter(
                 None, [self._with_clients(message, "update the address, or keep the old port too", edit, pairs, doubt)]
             )
+
+    def _implied_port(self, pair: MentionPair) -> int | None:
+        """Return the port of an address without one, if the server had one usual port and no client changes."""
+        opened = self.old.forwards.get(name_at(self.old, pair.old)) or {
+            listener.port for listener in self.old.client_listeners
+        }
+        usual = [port for port in opened if port in key_table().ports]
+        if pair.new.address.port or len(usual) != 1 or self._may_edit_clients:
+            return None
+        return usual[0]
+
+    @cached_property
+    def _may_edit_clients(self) -> bool:
+        return self.change.may_edit_clients(self.old, self.new)
+
+    def _has_no_other(self, pair: MentionPair) -> bool:
+        """Return whether an address leads to no server besides the variants of this one."""
+        return all(server.place == self.new.place for server in self._running(pair))
 
     def has_lost_listener(self, port: int) -> bool:
         """Return whether the broker's settings had a listener for clients on a port, and have none there now."""
@@ -203,7 +224,7 @@ class EditedBroker:
             elif _admits_anonymous(self.old, old) and _admits_anonymous(self.new, new) is False:
                 users = new.users or (self.new.broker and self.new.broker.users)
                 demand, at = "a login", (users and users.at) or new.at
-            if demand and old.loopback is None and not self.change.may_edit_clients(self.old, self.new):
+            if demand and old.loopback is None and not self._may_edit_clients:
                 message = phrase("broker-starts-to-demand", broker=self.new.name, demand=demand, port=new.port)
                 edit = self.change.edits.first_in(self.new.files, self.new.place_of(at))
                 yield self.alone(
@@ -216,21 +237,48 @@ class EditedBroker:
         for old, new in self._relogins:
             edit = self.locate([new.place], new.text, old.text)
             stale = []
-            for pair in self._staying:
+            for pair in self.pairs:
                 password = pair.new.address.password
                 if password and old.admits(pair.new.address) and not self._is_overridden(pair, password):
                     is_admitted = any(login.admits(pair.new.address) for login in logins)
-                    if not (is_admitted or self._is_admitted_elsewhere(pair)):
+                    if not (is_admitted or self._is_admitted_elsewhere(pair) or self._is_replaced(pair, new, edit)):
                         stale.append(pair)
             message = phrase("broker-password-changes", broker=self.new.name)
             advice = "give the clients the new password in the same change"
             broken = self._with_clients(message, advice, edit, stale, is_login=True)
+            broken = broken or self._with_variable(message, advice, edit, old)
             if broken is None and not self._is_used(new, edit):
                 broken = self.alone(phrase("password-unused", edit=message), advice, edit, _NO_CLIENT)
             if broken is not None:
                 secret_places = [edit, *(pair.new.address.secret_place for pair in stale)]
                 secrets = [*broken.secrets, old.text, new.text]
                 yield broken._replace(secrets=secrets, secret_places=[*filter(None, secret_places)])
+
+    def _is_replaced(self, pair: MentionPair, login: Login, edit: Place) -> bool:
+        """Return whether an address no longer leads here, or only has defaults that the change overrides elsewhere."""
+        if not name_at(self.new, pair.new):
+            return True
+        is_default = self._is_overridden(pair, pair.new.address.host)
+        return is_default and (not login.text or self.change.edits.adds_elsewhere(login.text, edit))
+
+    def _with_variable(self, edit_text: str, advice: str, edit: Place, old: Login) -> BrokenConnection | None:
+        """Describe a new password with a variable that keeps the old one, in a container whose address is unknown."""
+        site, protocols = self.new.site, self.new.broker.family.client_protocols if self.new.broker else ()
+        kept = (login for server in site.servers.values() if server.broker for login in logins_of(server).values())
+        if not old.text or any(login.password.matches(old.text) for login in kept):
+            return None
+        dialling = {mention.service for mention in site.mentions}
+        for client in site.clients:
+            is_client = client.service not in dialling and client.container is not self.new.container
+            for name, variable in client.container.container.environment.items() if is_client else ():
+                key = read_key(name)
+                if key.role == "password" and key.protocol in protocols and variable.value == old.text:
+                    message = phrase(
+                        "login-remains", edit=edit_text, other=phrase("rename-service", name=client.container.name)
+                    )
+                    place = site.setting(name, variable).place
+                    return BrokenConnection(message, advice, edit, place, "the old login", broker=self.new.name)
+        return None
 
     def _is_admitted_elsewhere(self, pair: MentionPair) -> bool:
         """Return whether an address may be meant for another deployment's broker, which still has its login."""
@@ -246,7 +294,7 @@ class EditedBroker:
         if any(login.admits(pair.new.address) for pair in self.pairs):
             return True
         if not login.text:
-            return self.change.may_edit_clients(self.old, self.new)
+            return self._may_edit_clients
         others = (client.container for client in self.new.site.clients if client.container is not self.new.container)
         values = (value.value for other in others for value in other.container.environment.values())
         return self.change.edits.adds_elsewhere(login.text, edit) or any(login.text in value for value in values)
@@ -322,21 +370,8 @@ class EditedBroker:
             message = phrase("login-remains", edit=edit_text, other=title_of(best.new))
         else:
             message = phrase("address-remains", edit=edit_text, other=title_of(best.new), address=address.text)
-        places = [part.place for pair in pairs for part in pair.new.address.parts]
         label = "the old login" if is_login else "the old address"
-        doubt = doubt or self._doubt(best)
-        return BrokenConnection(
-            message,
-            advice,
-            edit,
-            other,
-            label,
-            doubt,
-            self.new.name,
-            places,
-            self.change.workloads_with(pairs),
-            _secrets(pairs),
-        )
+        return self._about(BrokenConnection(message, advice, edit, other, label, doubt or self._doubt(best)), pairs)
 
     def _rank(self, pair: MentionPair) -> tuple[object, ...]:
         return pair.new.source == "code", bool(self._doubt(pair)), self._is_own(pair), pair.new.place
@@ -421,7 +456,3 @@ def _is_reachable(listener: Listener) -> bool:
 def _admits_anonymous(server: Server, listener: Listener) -> bool | None:
     users = listener.users or (server.broker.users if server.broker else None)
     return users.admits_anonymous if users else None
-
-
-def _secrets(pairs: Iterable[MentionPair]) -> list[str]:
-    return [pair.new.address.password.value for pair in pairs if pair.new.address.password]

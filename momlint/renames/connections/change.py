@@ -37,6 +37,8 @@ class BrokenConnection(NamedTuple):
     places: Sequence[Place] = ()
     #: The names of the workloads that it cuts off.
     clients: Sequence[str] = ()
+    #: The hosts that they dial.
+    hosts: Sequence[str] = ()
     #: The passwords that its lines may show, and the places that hold nothing but one.
     secrets: Sequence[str] = ()
     secret_places: Sequence[Place] = ()
@@ -135,7 +137,8 @@ def _other_settings(server: Server) -> list[object]:
     for client in server.site.clients:
         if client.container is not server.container:
             started = client.container.container
-            settings += (value.value for value in (*started.environment.values(), *started.command))
+            stated = (value for name, value in started.environment.items() if name not in client.container.injected)
+            settings += (value.value for value in (*stated, *started.command))
     settings += (mention.address.values for mention in server.site.mentions if mention.source == "setting")
     return settings
 

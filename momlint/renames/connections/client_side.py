@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.hosts import DEFAULT_NAMESPACE, is_loopback, service_of
@@ -90,10 +90,12 @@ class _EditedAddress:
                 return None
             doubt = "" if new.source == "variable" else "the service runs on the broker's machine"
         else:
-            if change.new.named(new) or (new.client and new.host in new.client.stack.extra_hosts):
+            if self._beside_broker(change.new.named(new)) or (new.client and new.host in new.client.stack.extra_hosts):
                 return None
             is_renamed = label_of(new) != label_of(self._old)
-            if is_renamed and (change.new.nearby(label_of(new), new) or change.files.defines(label_of(new))):
+            if is_renamed and (
+                self._beside_broker(change.new.nearby(label_of(new), new)) or change.files.defines(label_of(new))
+            ):
                 return None
             if is_renamed and change.edits.adds_elsewhere(label_of(new), edit):
                 return None
@@ -107,6 +109,14 @@ class _EditedAddress:
         if is_loopback(new.host):
             message = phrase("address-turns-to-loopback", old=self._old.host, new=new.host, other=keeper.title)
         return self._broken(message, "restore the host, or give the broker this name too", edit, keeper, doubt)
+
+    def _beside_broker(self, servers: Sequence[Server]) -> list[Server]:
+        """Return the servers that may run beside the broker. Another site with its name is an alternative."""
+        client = self._new.client
+        if client is None or all(server.site is not client.site for server in self._kept):
+            return [*servers]
+        with_name = {server.site for server in self._change.new.nearby(label_of(self._old), self._new)}
+        return [server for server in servers if server.site is client.site or server.site not in with_name]
 
     def _port(self) -> BrokenConnection | None:
         old, new = self._old.address, self._new.address
@@ -157,6 +167,7 @@ class _EditedAddress:
             broker=keeper.server.name if keeper.server else self._old.host,
             places=[part.place for part in self._new.address.parts],
             clients=self._change.workloads_with([self._pair]),
+            hosts=[self._new.host],
             secrets=[password.value for password in passwords],
         )
 

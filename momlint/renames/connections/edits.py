@@ -71,7 +71,7 @@ class Edits:
 
     def adds_elsewhere(self, word: str, edit: Place) -> bool:
         """Return whether the change adds a word on another line than that of an `edit`."""
-        lines = self._added_words.get(max(re.split(r"[^\w-]", word.lower()), key=len), ())
+        lines = self._added_words.get(longest_word(word), ())
         return any(line != edit.line and word.lower() in self.of(line[0]).added[line[1]].lower() for line in lines)
 
     @cached_property
@@ -82,7 +82,7 @@ class Edits:
             lines = self.of(file)
             for number, line in lines.added.items():
                 if not line.lstrip().startswith(("#", "//")):
-                    for word in set(re.findall(r"[\w-]+", line.lower())):
+                    for word in words_in(line):
                         index.setdefault(word, []).append((file, number))
         return index
 
@@ -97,6 +97,16 @@ class Edits:
             end += 1
         old, new = old[start : len(old) - end], new[start : len(new) - end]
         return EditedLines(_surplus(old, new, start), _surplus(new, old, start))
+
+
+def words_in(text: str) -> set[str]:
+    """Return the words of a text in lower case. A host's label is one word."""
+    return set(re.findall(r"\w[\w-]*", text.lower()))
+
+
+def longest_word(text: str) -> str:
+    """Return the word by which to search for a text."""
+    return max(sorted(words_in(text)), key=len, default="")
 
 
 def _surplus(lines: Sequence[str], others: Sequence[str], skipped: int) -> dict[int, str]:

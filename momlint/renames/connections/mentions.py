@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from momlint.products.applications.keys import read_key, words_of
@@ -42,8 +42,11 @@ class AddressMention(NamedTuple):
         return self.address.host.place
 
 
-def mentions_in(file: str, lines: Sequence[str]) -> Iterator[AddressMention]:
-    """Yield the addresses in the lines of a settings file or of code."""
+def mentions_in(file: str, lines: Sequence[str], host_in: Callable[[str], str]) -> Iterator[AddressMention]:
+    """Yield the addresses in the lines of a settings file or of code.
+
+    `host_in` returns the host that the deployment puts in the variable with a `variable_key`, or an empty string.
+    """
     text, suffix = Text("\n".join(lines)), suffix_of(file)
     literals = [*scanning.literals_in(text.text, suffix)]
     if not (is_settings(file) or is_markup(file)):
@@ -51,9 +54,12 @@ def mentions_in(file: str, lines: Sequence[str]) -> Iterator[AddressMention]:
             yield AddressMention(address, (file, address.host.group, address.host.key), "code")
         return
     owned: dict[Service, list[Setting]] = {}
-    for literal, service in with_workloads(file, literals):
+    for literal, service in with_workloads(file, literals, word_lists()["client_kinds"]):
         place = Place(file, text.span(literal.start, literal.start + len(literal.value)))
-        owned.setdefault(service, []).append(setting_of(literal, place, is_variable=_is_variable(literal, service)))
+        setting = setting_of(literal, place, is_variable=_is_variable(literal, service))
+        if not service.platform and (setting.has_expression or read_key(setting.key).role == "host"):
+            setting = _with_supplied_host(setting, literal.value, host_in)
+        owned.setdefault(service, []).append(setting)
     for service, settings in owned.items():
         for address in addresses_in(settings):
             slot = file, service.workloads, address.host.group, address.host.key
@@ -86,6 +92,14 @@ def settings_in_words(words: Sequence[Setting]) -> Iterator[Setting]:
             elif not part.startswith("-"):
                 yield word._replace(key=flag, value=part.rstrip(";"))
             flag = part.lstrip("-") if part.startswith("--") and not is_assigned else ""
+
+
+def _with_supplied_host(setting: Setting, written: str, host_in: Callable[[str], str]) -> Setting:
+    """Take a setting's host from the deployment. The port and the password beside it then belong to that host."""
+    if read_key(setting.key).role == "host" and (host := host_in(variable_key(setting.key))):
+        return setting._replace(value=host)
+    hosts = {name: host for name in unknown_names(written) if (host := host_in(variable_key(name)))}
+    return setting._replace(value=expand(written, hosts)) if hosts else setting
 
 
 def _is_variable(literal: scanning.Literal, service: Service) -> bool:

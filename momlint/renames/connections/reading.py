@@ -20,12 +20,12 @@ from momlint.inputs.reading.packages import read_packages
 from momlint.products.applications.table import key_table
 from momlint.products.distributions import DISTRIBUTIONS
 from momlint.renames.connections.change import Change
-from momlint.renames.connections.edits import Edits
+from momlint.renames.connections.edits import Edits, words_in
 from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.revisions import Revision, pair_sites
 from momlint.renames.connections.sites import COMPOSE, KUBERNETES, Reading, Site
 from momlint.renames.files import suffix_of
-from momlint.renames.services import nearest_folder, service_folders
+from momlint.renames.services import Service, nearest_folder, service_folders
 
 #: The platform of each format that has sites.
 _PLATFORMS: Final = {
@@ -33,7 +33,7 @@ _PLATFORMS: Final = {
     **dict.fromkeys(("kubernetes", "helm", "helm-values", "helm-command"), KUBERNETES),
 }
 #: The name of a Kubernetes object, or a value that gives the objects of a chart their name.
-_DEFINITION: Final = re.compile(r"""(?:^ {1,4}name|fullnameOverride|releaseName) *: *["']?([\w-]+)["']?\s*$""")
+_DEFINITION: Final = re.compile(r"""(?:^  name|fullnameOverride|releaseName) *: *["']?([\w-]+)["']?\s*$""")
 
 
 class Repository(NamedTuple):
@@ -42,8 +42,8 @@ class Repository(NamedTuple):
     files: Collection[str]
     scanned: Sequence[str]
     lines_of: Callable[[str], Sequence[str]]
-    #: Returns the mentions of a file at the base and in the work tree.
-    mentions_in: Callable[[str], tuple[Sequence[AddressMention], Sequence[AddressMention]]]
+    #: Returns the mentions of a file at the base and in the work tree. See `mentions.mentions_in`.
+    mentions_in: Callable[[str, Callable[[str], str]], tuple[Sequence[AddressMention], Sequence[AddressMention]]]
     #: Returns false for the files of tests and samples.
     is_deployed: Callable[[str], bool]
 
@@ -64,8 +64,9 @@ def read_change(old: Reading | None, new: Reading, repository: Repository, edits
     current = {site.key: site for site in new_sites}
     old_sites = [site if _may_differ(site, current, edits) else current[site.key] for site in old_sites]
     stacks = {posixpath.dirname(site.project.file) for site in new_sites if _starts_broker(site)}
-    files = _Files(new, new_sites, repository, edits)
-    change = Change(Revision(old_sites, stacks), Revision(new_sites, stacks), edits, files)
+    revision = Revision(new_sites, stacks)
+    files = _Files(new, revision, repository, edits)
+    change = Change(Revision(old_sites, stacks), revision, edits, files)
     change.add(*([mention for site in sites for mention in site.mentions] for sites in (old_sites, new_sites)))
     change.add(*files.edited())
     return change
@@ -74,8 +75,9 @@ def read_change(old: Reading | None, new: Reading, repository: Repository, edits
 class _Files:
     """The settings and the code that the sites do not account for."""
 
-    def __init__(self, reading: Reading, sites: Sequence[Site], repository: Repository, edits: Edits) -> None:
-        self._sites, self._repository, self._edits = sites, repository, edits
+    def __init__(self, reading: Reading, revision: Revision, repository: Repository, edits: Edits) -> None:
+        sites = [*revision.sites.values()]
+        self._revision, self._sites, self._repository, self._edits = revision, sites, repository, edits
         self._covered = {file for site in sites for file in site.files}
         self._charts = {
             posixpath.dirname(file) or "." for file in repository.files if posixpath.basename(file) == "Chart.yaml"
@@ -95,7 +97,7 @@ class _Files:
         for file in self._unread:
             text = "\n".join(self._repository.lines_of(file)).lower()
             is_likely = len(labels) > 8 or any(label in text for label in labels)
-            if is_likely and any(word in labels for word in re.findall(r"\w[\w-]*", text)):
+            if is_likely and not words_in(text).isdisjoint(labels):
                 files.append(file)
         return self._take(files)
 
@@ -110,23 +112,17 @@ class _Files:
         old: list[AddressMention] = []
         new: list[AddressMention] = []
         for file in sorted(files):
-            before, after = self._repository.mentions_in(file)
+            service = Service(folder=nearest_folder(file, self._folders))
+            before, after = self._repository.mentions_in(file, partial(self._revision.host_in, service))
             if not after:
                 continue
             # A container has the value after its variables and patches are resolved.
             kept = [mention for mention in after if mention.place.line not in self._resolved_lines]
             if suffix_of(file) == ".env" and file in self._covered:
                 kept = [mention for mention in kept if mention.address.host.key not in self._references]
-            old += map(self._placed, before)
-            new += map(self._placed, kept)
+            old += (_placed(mention, service) for mention in before)
+            new += (_placed(mention, service) for mention in kept)
         return old, new
-
-    def _placed(self, mention: AddressMention) -> AddressMention:
-        if mention.service.platform:
-            return mention
-        return mention._replace(
-            service=mention.service._replace(folder=nearest_folder(mention.place.file, self._folders))
-        )
 
     def _is_in_chart(self, file: str) -> bool:
         is_yaml = suffix_of(file) in (".yaml", ".yml")
@@ -170,6 +166,10 @@ class _Files:
         files = [file for file in self._edits.files if file not in self._covered]
         lines = (line for file in files for line in self._edits.of(file).added.values())
         return {match[1] for match in map(_DEFINITION.search, lines) if match}
+
+
+def _placed(mention: AddressMention, service: Service) -> AddressMention:
+    return mention if mention.service.platform else mention._replace(service=service)
 
 
 def _sites(reading: Reading, repository: Repository) -> Iterator[Site]:

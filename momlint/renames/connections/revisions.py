@@ -8,12 +8,13 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, S
 from functools import cached_property
 from typing import NamedTuple
 
-from momlint.base.environments import are_apart, environments_in
+from momlint.base.environments import are_apart
+from momlint.formats.filesystem import ContainerFiles
 from momlint.products.applications.keys import words_of
 from momlint.renames.connections.addresses import Setting, variable_key
 from momlint.renames.connections.mentions import AddressMention
-from momlint.renames.connections.sites import COMPOSE, KUBERNETES, Client, Server, Site
-from momlint.renames.files import word_lists
+from momlint.renames.connections.sites import COMPOSE, KUBERNETES, Client, Server, Site, environments_of
+from momlint.renames.files import is_settings, suffix_of, word_lists
 from momlint.renames.services import Service, nearest_folder
 
 
@@ -52,8 +53,9 @@ class Revision:
         if (file, mention.service.platform) not in self._scopes:
             words = () if mention.source == "code" else words_of(file)
             platforms = [name for name in (COMPOSE, KUBERNETES) if not word_lists()[name].isdisjoint(words)]
+            platforms = platforms or self._platforms_using(file, mention.service)
             platform = mention.service.platform or (platforms[0] if len(platforms) == 1 else "")
-            self._scopes[file, mention.service.platform] = self._scope(file, platform, environments_in(words))
+            self._scopes[file, mention.service.platform] = self._scope(file, platform, environments_of(words))
         return self._scopes[file, mention.service.platform]
 
     def site_scope(self, site: Site) -> Scope:
@@ -96,6 +98,13 @@ class Revision:
             return not setting.overridden_by.isdisjoint(_variable_keys([mention.client]))
         owners = self.owners_of(mention.service)
         return not setting.overridden_by.isdisjoint(_variable_keys(owners) if owners else self._variable_keys)
+
+    def host_in(self, service: Service, key: str) -> str:
+        """Return the host that a service's containers have in the variable with a `variable_key`, if they have one."""
+        for client in self.owners_of(service):
+            if host := client.site.hosts_in_variables.get((client.container.name, key)):
+                return host
+        return ""
 
     def owners_of(self, service: Service) -> list[Client]:
         """Return the containers that are built from the folder of a service, or that have its name."""
@@ -143,6 +152,27 @@ class Revision:
     @cached_property
     def _variable_keys(self) -> set[str]:
         return _variable_keys(client for site in self.sites.values() for client in site.clients)
+
+    def _platforms_using(self, file: str, service: Service) -> list[str]:
+        """Return the platforms whose containers select a settings file by a profile, or that mount it."""
+        if file in self._mounted and not self.owners_of(service):
+            return [COMPOSE]
+        words = words_of(posixpath.basename(file).removesuffix(suffix_of(file)))
+        is_profile = is_settings(file) and len(words) > 1
+        profiles = ((client, _profiles_of(client)) for client in (self.owners_of(service) if is_profile else ()))
+        platforms = sorted({client.site.platform for client, names in profiles if words[-1] in names})
+        return platforms or ([COMPOSE] if is_profile and words[-1] == "docker" and self._stacks else [])
+
+    @cached_property
+    def _mounted(self) -> set[str]:
+        """Return the files that Compose mounts by name."""
+        files = (
+            client.container.files
+            for site in self.sites.values()
+            if site.platform == COMPOSE
+            for client in site.clients
+        )
+        return {mount.name for own in files if isinstance(own, ContainerFiles) for mount in own.mounts}
 
     def _scope(self, file: str, platform: str, environments: frozenset[str]) -> Scope:
         stack, folders = nearest_folder(file, self._stacks), file.split("/")[:-1]
@@ -204,6 +234,12 @@ def _host_of(mention: AddressMention) -> str:
 
 def _variable_keys(clients: Iterable[Client]) -> set[str]:
     return {variable_key(name) for client in clients for name in client.container.container.environment}
+
+
+def _profiles_of(client: Client) -> set[str]:
+    variables = client.container.container.environment.items()
+    values = (variable.value for name, variable in variables if not word_lists()["profiles"].isdisjoint(words_of(name)))
+    return {word for value in values for word in words_of(value)}
 
 
 def _folders_above(folder: str) -> list[str]:

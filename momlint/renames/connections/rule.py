@@ -9,7 +9,7 @@ from momlint.renames.connections.change import BrokenConnection, Change
 from momlint.renames.connections.client_side import edited_addresses
 from momlint.renames.connections.edits import Place
 from momlint.renames.connections.kubernetes_side import EditedService, edited_services
-from momlint.renames.connections.revisions import labels_of, paired_servers
+from momlint.renames.connections.revisions import paired_servers
 from momlint.renames.connections.sites import Site
 
 
@@ -42,7 +42,7 @@ def _edited_brokers(change: Change) -> Iterator[BrokenConnection]:
                 brokers.append(broker)
             services += [service for service in edited_services(broker) if service.is_edited]
     concerned = (*brokers, *(edited.broker for edited in services), *(broker for broker, _ in stopped))
-    change.load({label for broker in concerned for label in labels_of(broker.old)})
+    change.load({word for broker in concerned for word in broker.search_words})
     yield from (broker.stopped(count) for broker, count in stopped if broker.is_broker)
     explained = set()
     for service in services:

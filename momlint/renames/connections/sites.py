@@ -5,7 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -26,7 +26,7 @@ from momlint.network.model import Listener
 from momlint.products.applications.keys import read_key, words_of
 from momlint.products.applications.table import key_table
 from momlint.products.distributions import DISTRIBUTIONS
-from momlint.renames.connections.addresses import Setting, addresses_in
+from momlint.renames.connections.addresses import Setting, addresses_in, variable_key
 from momlint.renames.connections.edits import Place
 from momlint.renames.connections.kubernetes import KubernetesObjects, KubernetesService, Workload
 from momlint.renames.connections.mentions import AddressMention, setting_of, settings_in_words
@@ -188,7 +188,7 @@ class Site:
         self.platform, self.project, self._reading = platform, project, reading
         self.key = platform, project.file, project.variant
         self.files = frozenset((project.file, *project.texts, *project.values)) - project.origins.keys()
-        self.environments = environments_in(words_of(f"{project.file} {project.variant}"))
+        self.environments = environments_of(words_of(f"{project.file} {project.variant}"))
         self.objects = KubernetesObjects(project)
 
     def broker_in(self, container: Container) -> Broker | None:
@@ -244,6 +244,17 @@ class Site:
     def mentions(self) -> list[AddressMention]:
         """Return the addresses of its containers."""
         return [*self._mentions()]
+
+    @cached_property
+    def hosts_in_variables(self) -> Mapping[tuple[str, str], str]:
+        """Return the variables that hold only a host, by the name of their container and their `variable_key`."""
+        hosts = {}
+        for mention in self.mentions:
+            key, client = mention.address.host.key, mention.client
+            variable = client and client.container.container.environment.get(key)
+            if client and variable and variable.value.lower() == mention.host:
+                hosts[client.container.name, variable_key(key)] = mention.host
+        return hosts
 
     @property
     def has_brokers(self) -> bool:
@@ -324,6 +335,11 @@ class Site:
             kubernetes_service=service,
             is_stopped=bool(selected) and all(workload.stopped_at for workload in selected),
         )
+
+
+def environments_of(words: Iterable[str]) -> frozenset[str]:
+    """Return the environments that the words of a path name. Any of them may run in Docker."""
+    return environments_in(words) - {"docker"}
 
 
 def _namespace_of(container: Container) -> str:
