@@ -94,7 +94,7 @@ class _EditedAddress:
                 return None
             is_renamed = label_of(new) != label_of(self._old)
             if is_renamed and (
-                self._beside_broker(change.new.nearby(label_of(new), new)) or change.files.defines(label_of(new))
+                self._beside_broker(change.new.nearby(label_of(new), new)) or self._may_be_defined(label_of(new))
             ):
                 return None
             if is_renamed and change.edits.adds_elsewhere(label_of(new), edit):
@@ -109,6 +109,12 @@ class _EditedAddress:
         if is_loopback(new.host):
             message = phrase("address-turns-to-loopback", old=self._old.host, new=new.host, other=keeper.title)
         return self._broken(message, "restore the host, or give the broker this name too", edit, keeper, doubt)
+
+    def _may_be_defined(self, label: str) -> bool:
+        """Return whether a file that no site has, or a broker that was not read, may have a name."""
+        sites = [server.site for server in self._kept] or ([self._new.client.site] if self._new.client else [])
+        unread = (workload for site in sites for workload in site.project.unread if workload.distribution)
+        return self._change.files.defines(label) or any(workload.name.lower() in label for workload in unread)
 
     def _beside_broker(self, servers: Sequence[Server]) -> list[Server]:
         """Return the servers that may run beside the broker. Another site with its name is an alternative."""

@@ -103,9 +103,7 @@ class _Files:
 
     def defines(self, label: str, *, is_new: bool = False) -> bool:
         """Return whether an object that no site has may have a name. With `is_new`, the change must add it."""
-        if is_new:
-            return label in self._added_names
-        return label in self._names or any(name in label for name in self._unread_brokers)
+        return label in (self._added_names if is_new else self._names)
 
     def _take(self, files: Sequence[str]) -> tuple[list[AddressMention], list[AddressMention]]:
         self._unread.difference_update(files)
@@ -142,11 +140,6 @@ class _Files:
         """Return the variables to which the sites refer."""
         texts = {file: text for site in self._sites for file, text in site.project.texts.items()}
         return {name for text in texts.values() for name in re.findall(r"\$\{?(\w+)", text.text)}
-
-    @cached_property
-    def _unread_brokers(self) -> set[str]:
-        unread = (workload for site in self._sites for workload in site.project.unread)
-        return {workload.name.lower() for workload in unread if workload.distribution}
 
     @cached_property
     def _names(self) -> set[str]:
