@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from momlint.formats.filesystem import open_source
 from momlint.formats.kubernetes import KUSTOMIZATIONS
+from momlint.formats.kubernetes.model.objects import KubernetesObject
 from momlint.formats.kubernetes.parsing.manifests import read_manifest
 from momlint.formats.model import Project
 from momlint.formats.registry import FORMATS
@@ -34,6 +35,8 @@ _PLATFORMS: Final = {
 }
 #: The name of a Kubernetes object, or a value that gives the objects of a chart their name.
 _DEFINITION: Final = re.compile(r"""(?:^  name|fullnameOverride|releaseName) *: *["']?([\w-]+)["']?\s*$""")
+#: The keys with which a kustomization may change a name, a selector or a port.
+_CHANGES_OBJECTS: Final = re.compile(r"(?m)^(?:patch|name(?:Pre|Suf)fix|replacements|transformers|components|replicas)")
 
 
 class Repository(NamedTuple):
@@ -195,15 +198,17 @@ def _loose_sites(reading: Reading, folders: Collection[str], covered: Collection
         if kind == "kubernetes" and posixpath.dirname(file) in folders and file not in covered:
             files[posixpath.dirname(file)].append(file)
     for folder, members in files.items():
-        if any(posixpath.basename(file) in KUSTOMIZATIONS for file in members):
-            continue
         project = Project(f"{folder or '.'}/")
+        objects: list[KubernetesObject] = []
         with reading.entered():
             for file in members:
                 if source := attempt(partial(open_source, file, reading.workspace.access(file))):
                     project.texts[file] = source.text
-                    project.objects = [*project.objects, *read_manifest(source, {}, known_products()).resources]
-        yield Site(KUBERNETES, project, reading, is_plain=True)
+                    objects += read_manifest(source, {}, known_products()).resources
+        kustomizations = (text for file, text in project.texts.items() if posixpath.basename(file) in KUSTOMIZATIONS)
+        if not any(_CHANGES_OBJECTS.search(text.text) for text in kustomizations):
+            project.objects = objects
+            yield Site(KUBERNETES, project, reading, is_plain=True)
 
 
 def _may_differ(site: Site, current: Mapping[tuple[str, str, str], Site], edits: Edits) -> bool:

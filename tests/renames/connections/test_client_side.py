@@ -44,11 +44,11 @@ def with_variables(**variables):
         ({"till/app.ini": "[a]\nb = amqp://mail\n"}, (SETTINGS, "post", "mail"), ""),
         (with_variables(JOBS_FROM="amqp://shop:walrus41@post"), (SETTINGS, "post", "mail"), ""),
         (with_variables(WORK="post:5672"), (C, "post:5672", "localhost:5672"), f"error {C}"),
-        (with_variables(WORK="post:5672"), (C, "post:5672", "${WORK:-mail:5672}"), ""),
+        (with_variables(WORK="post:5672"), (C, "post:5672", "${WORK:-mail:5672}"), f"warning {C}"),
         (
             with_variables(A="${WORK}:5672", B="${WORK}:5672") | {".env": "WORK=post\n"},
             (".env", "post", "mail"),
-            "error .env",
+            f"error {C}",
         ),
         ({SETTINGS: "jobs: [post:5672, relay:5672]\n"}, (SETTINGS, "post", "mail"), f"warning {SETTINGS}"),
         ({SETTINGS: "jobs: [post:5672, relay:5672]\n"}, (SETTINGS, "post:5672, relay", "relay:5672, post"), ""),
