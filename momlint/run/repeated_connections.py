@@ -49,7 +49,8 @@ def without_repeats(
         broken = by_edit[Place(*finding.stable_location).line]
         clients.update(broken.clients)
         lines = dict.fromkeys(place.line for place in (broken.edit, *broken.places))
-        if others := [entry for key in (*lines, broken.broker) for entry in citing.get(key, ())]:
+        callers = [(client, host) for client in sorted(set(broken.clients)) for host in (broken.broker, *broken.hosts)]
+        if others := [entry for key in (*lines, broken.broker, *callers) for entry in citing.get(key, ())]:
             repeats.add(position)
             is_error = with_severity(finding, options.severities).severity is Severity.ERROR
             first = others[0]
@@ -63,12 +64,12 @@ def without_repeats(
 
 
 def _by_line(lists: Sequence[list[Finding]]) -> dict[Hashable, list[_Entry]]:
-    """Index the warnings and errors about connections by the lines that they cite, and by a stopped broker."""
+    """Index the warnings and errors about connections by their lines, a stopped broker, and `_callers_in`."""
     citing: dict[Hashable, list[_Entry]] = defaultdict(list)
     for findings in lists:
         for position, finding in enumerate(findings):
             if finding.code in _CONNECTION_RULES and not finding.is_hidden and finding.severity is not Severity.NOTE:
-                for key in (*_lines_of(finding), *stopped_brokers(finding)):
+                for key in (*_lines_of(finding), *stopped_brokers(finding), *_callers_in(finding)):
                     citing[key].append(_Entry(findings, position))
     return citing
 
@@ -78,6 +79,12 @@ def stopped_brokers(finding: Finding) -> Iterator[str]:
     for part in phrases_in(finding.phrase):
         if reason_of(part) == "broker-without-replicas":
             yield fields_of(part)["broker"]
+
+
+def _callers_in(finding: Finding) -> Iterator[tuple[object, str]]:
+    """Yield the client of a finding with each name in its message, which include the broker or its host."""
+    for part in phrases_in(finding.phrase) if "client" in finding.data else ():
+        yield from ((finding.data["client"], name) for name in fields_of(part).values() if isinstance(name, str))
 
 
 def _lines_of(finding: Finding) -> Iterator[tuple[str, int]]:

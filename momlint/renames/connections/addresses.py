@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -75,6 +75,13 @@ class WrittenAddress(NamedTuple):
         return self.text, self.user, self.password.value if self.password else None
 
 
+class _ListEntry(NamedTuple):
+    """The position of a host among all that have its key."""
+
+    position: int
+    total: int
+
+
 def variable_key(name: str) -> str:
     """Return what a key shares with the variable that overrides it, as ``rabbit.host`` and ``APP_RABBIT_HOST`` do."""
     return "".join(words_of(name)[-2:])
@@ -90,9 +97,15 @@ def addresses_in(settings: Iterable[Setting]) -> Iterator[WrittenAddress]:
             neighbours[setting.group, _connection(key), key.role].append(setting)
         elif servers := _servers_in(setting.value, key):
             hosts.append((setting, servers))
+    repeats = Counter((setting.group, setting.key) for setting, _ in hosts)
+    seen: Counter[Hashable] = Counter()
     for setting, servers in hosts:
+        # The entries of a list repeat their keys.
+        slot = setting.group, setting.key
+        entry = _ListEntry(seen[slot], repeats[slot])
+        seen[slot] += 1
         key = read_key(setting.key)
-        port, user, password = (_neighbour(setting, role, neighbours) for role in ("port", "user", "password"))
+        port, user, password = (_neighbour(setting, entry, role, neighbours) for role in ("port", "user", "password"))
         for server in servers:
             is_bare = not (server.is_url or server.address.port or port)
             if is_bare and key.protocol is None and key.words[-1] in word_lists()["kind_keys"]:
@@ -161,8 +174,10 @@ def _connection(key: SettingKey) -> tuple[str, ...]:
     return tuple(word for word in connection_name(key) if word != "default")
 
 
-def _neighbour(host: Setting, role: str, neighbours: Mapping[Hashable, Sequence[Setting]]) -> Setting | None:
-    """Return the only setting with a role that belongs to a host."""
+def _neighbour(
+    host: Setting, entry: _ListEntry, role: str, neighbours: Mapping[Hashable, Sequence[Setting]]
+) -> Setting | None:
+    """Return the setting with a role that belongs to a host."""
     key = read_key(host.key)
     if not key.role:
         key = read_key(f"{host.key.rpartition('.')[0]}.host") if "." in host.key else key
@@ -170,4 +185,6 @@ def _neighbour(host: Setting, role: str, neighbours: Mapping[Hashable, Sequence[
     fitting = [other for other in candidates if read_key(other.key).scope == key.scope]
     if not fitting and key.protocol:
         fitting = [other for other in candidates if read_key(other.key).protocol == key.protocol]
-    return fitting[0] if len(fitting) == 1 else None
+    if len(fitting) == entry.total:
+        return fitting[entry.position]
+    return fitting[0] if len(fitting) == 1 and fitting[0].place.line == host.place.line else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
-from typing import NamedTuple, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from momlint.base.phrasing import phrase
 from momlint.renames.connections.edits import Edits, Place
@@ -13,13 +13,26 @@ from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.revisions import Revision, labels_of, name_at
 from momlint.renames.connections.sites import Server, Site
 
+#: The doubts about an address in code, and about one in a list.
+ONLY_CODE: Final = "the program does not use this value"
+ALTERNATIVE: Final = "another address in the list serves the client"
+
 
 class MentionPair(NamedTuple):
-    """An address at the base, and the one in its place. `others` are the other addresses under the same key now."""
+    """An address at the base, and the one in its place. `others` are all addresses under the same key now."""
 
     old: AddressMention
     new: AddressMention
     others: Sequence[AddressMention] = ()
+
+    @property
+    def alternatives(self) -> list[AddressMention]:
+        """Return the other servers of the same connection. A list may also hold the addresses of other systems."""
+        others = [other for other in self.others if other.address.text != self.new.address.text]
+        ports = {self.old.address.port_number, self.new.address.port_number}
+        return [
+            other for other in others if other.place.line == self.new.place.line or other.address.port_number in ports
+        ]
 
 
 class BrokenConnection(NamedTuple):

@@ -9,15 +9,24 @@ from momlint.base.hosts import DEFAULT_NAMESPACE, is_loopback, service_of
 from momlint.base.old_files import plain_name
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import is_near
-from momlint.products.applications.keys import read_key
+from momlint.products.applications.keys import words_of
 from momlint.products.applications.table import key_table
 from momlint.renames.connections.addresses import Setting
-from momlint.renames.connections.change import BrokenConnection, Change, MentionPair, label_of, title_of
+from momlint.renames.connections.change import (
+    ALTERNATIVE,
+    ONLY_CODE,
+    BrokenConnection,
+    Change,
+    MentionPair,
+    label_of,
+    title_of,
+)
 from momlint.renames.connections.edits import Place
 from momlint.renames.connections.logins import admits_anybody, logins_of
 from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.revisions import name_at
 from momlint.renames.connections.sites import Client, Server
+from momlint.renames.files import word_lists
 
 
 class _Keeper(NamedTuple):
@@ -42,8 +51,7 @@ def edited_addresses(change: Change) -> Iterator[BrokenConnection]:
 
 def _is_edited(pair: MentionPair) -> bool:
     old, new = pair.old.address, pair.new.address
-    is_own = not key_table().words["own_addresses"].isdisjoint(read_key(new.host.key).words)
-    is_own |= "advertised" in new.host.key.lower() or "listeners" in new.host.key.lower()
+    is_own = not (word_lists()["bind_keys"] | word_lists()["advertising_keys"]).isdisjoint(words_of(new.host.key)[-3:])
     return old.values != new.values and not is_own and not is_loopback(pair.old.host)
 
 
@@ -68,8 +76,6 @@ class _EditedAddress:
             return None
         if self._old.host != self._new.host:
             return self._host() if self._applies(old.host, new.host) else None
-        if self._change.new.is_overridden(self._new, new.host) and self._new.source == "code":
-            return None
         if old.port_number != new.port_number:
             # Another scheme has another default port, and a change of TLS is not this rule's.
             is_stated = new.port and new.port_number and old.port_number not in key_table().other_ports
@@ -159,9 +165,9 @@ class _EditedAddress:
 
     def _broken(self, message: str, advice: str, edit: Place, keeper: _Keeper, doubt: str = "") -> BrokenConnection:
         if self._new.source == "code":
-            doubt = "the program does not use this value"
-        elif any(other.address.values != self._new.address.values for other in self._pair.others):
-            doubt = doubt or "another address in the list serves the client"
+            doubt = ONLY_CODE
+        elif self._pair.alternatives:
+            doubt = doubt or ALTERNATIVE
         passwords = filter(None, (self._old.address.password, self._new.address.password))
         return BrokenConnection(
             message=message,

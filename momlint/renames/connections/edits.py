@@ -45,7 +45,8 @@ class Edits:
     def locate(self, places: Sequence[Place], files: Iterable[str], new_word: str = "", old_word: str = "") -> Place:
         """Return the edit behind a value that one of some `places` has, possibly through a variable or a template.
 
-        If none of them is edited, it is the line of `files` that gains `new_word`, or else that loses `old_word`.
+        If none of them is edited, it is the line of `files` that gains `new_word`, or else that loses `old_word`, or
+        else the only line that they gain.
         """
         for place in places:
             if self.touches(place):
@@ -57,11 +58,13 @@ class Edits:
         for file in edited:
             for span in _spans_of(old_word, self.of(file).removed):
                 return Place(old_name(file), span)
+        if len(edited) == 1 and len(self.of(edited[0]).added) == 1:
+            return self.first_in(edited, places[0])
         return places[0]
 
     def first_in(self, files: Iterable[str], place: Place) -> Place:
         """Return a place if it is edited, and else the first line that some files gain or lose."""
-        for file in [] if self.touches(place) else sorted({*files, place.file}):
+        for file in [] if self.touches(place) else (*sorted(files), place.file):
             lines = self.of(file)
             for name, edited in ((file, lines.added), (old_name(file), lines.removed)):
                 for number, line in edited.items():

@@ -82,9 +82,9 @@ class Workload(NamedTuple):
 class KubernetesObjects:
     """The objects of a project. A malformed one is left out, because the project's own check reports it."""
 
-    def __init__(self, project: Project) -> None:
+    def __init__(self, project: Project, objects: Sequence[KubernetesObject]) -> None:
         self._project = project
-        self._objects = [*{resource.key: resource for resource in project.objects}.values()]
+        self._objects = [*{resource.key: resource for resource in objects}.values()]
 
     @cached_property
     def services(self) -> dict[str, KubernetesService]:
@@ -103,6 +103,16 @@ class KubernetesObjects:
             with suppress(Invalid):
                 workloads[key] = self._workload(resource)
         return workloads
+
+    @cached_property
+    def stopped_resources(self) -> dict[tuple[str, str], Place]:
+        """Return the count of each custom resource that has no replicas, by its kind and name."""
+        counts = {}
+        for resource in self._project.custom_resources:
+            for path, value in walk(resource.body):
+                if path == ("spec", "replicas") and value.value == "0":
+                    counts[resource.kind, resource.name.value] = self._place(value)
+        return counts
 
     def workload_named(self, name: str, namespace: str) -> Workload | None:
         """Return a workload. Its namespace matters only if several have the name."""

@@ -33,13 +33,13 @@ class Login(NamedTuple):
 
 
 def logins_of(server: Server) -> dict[str, Login]:
-    """Return the logins by user. If no reader shows any, return the passwords in the server's variables by name."""
-    return dict(_users(server)) or dict(_variables(server))
+    """Return the logins by user. If no reader shows any, return the passwords in the server's settings by key."""
+    return dict(_users(server)) or dict(_settings(server))
 
 
 def admits_anybody(server: Server) -> bool:
     """Return whether a server certainly checks no password."""
-    lists = [listener.users or (server.broker and server.broker.users) for listener in server.client_listeners]
+    lists = [*map(server.users_at, server.client_listeners)]
     return bool(lists) and all(users and users.admits_any_user for users in lists)
 
 
@@ -52,8 +52,7 @@ def _users(server: Server) -> Iterator[tuple[str, Login]]:
                 yield name, Login(name, user.password, server.place_of(at))
 
 
-def _variables(server: Server) -> Iterator[tuple[str, Login]]:
-    variables = server.container.container.environment if server.container else {}
-    for name, variable in variables.items():
-        if read_key(name).role == "password" and variable.value and not unknown_names(variable.value):
-            yield name, Login(None, PlainPassword(variable.value), server.site.setting(name, variable).place)
+def _settings(server: Server) -> Iterator[tuple[str, Login]]:
+    for setting in server.settings:
+        if read_key(setting.key).role == "password" and setting.value and not unknown_names(setting.value):
+            yield setting.key, Login(None, PlainPassword(setting.value), setting.place)

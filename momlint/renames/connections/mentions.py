@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from momlint.renames.connections.sites import Client
 
 _VARIABLE: Final = re.compile(r"\b[A-Z][A-Z0-9_]{2,}\b")
+#: The key of a setting such as ``Brokers log:9092``, and the space after it.
+_SPACED: Final = re.compile(r"(?m)^([ \t]*[A-Za-z][\w.]*)[ \t](?=[ \t]*\w\S*$)")
 
 
 class AddressMention(NamedTuple):
@@ -48,7 +50,8 @@ def mentions_in(file: str, lines: Sequence[str], host_in: Callable[[str], str]) 
     `host_in` returns the host that the deployment puts in the variable with a `variable_key`, or an empty string.
     """
     text, suffix = Text("\n".join(lines)), suffix_of(file)
-    literals = [*scanning.literals_in(text.text, suffix)]
+    scanned = _SPACED.sub(r"\1=", text.text) if suffix in word_lists()["spaced_settings"] else text.text
+    literals = [*scanning.literals_in(scanned, suffix)]
     if not (is_settings(file) or is_markup(file)):
         for address in addresses_in(_code_settings(file, text, literals)):
             yield AddressMention(address, (file, address.host.group, address.host.key), "code")
@@ -69,7 +72,10 @@ def mentions_in(file: str, lines: Sequence[str], host_in: Callable[[str], str]) 
 def setting_of(literal: scanning.Literal, place: Place, *, is_variable: bool = False) -> Setting:
     """Convert a value of a settings file. A reference to a variable stands for its default."""
     key = literal.keys[-1] if is_variable else ".".join(literal.keys)
-    value = literal.value.replace("\\:", ":")
+    value = literal.value.replace("\\:", ":").removeprefix(">").strip(" \"'")  # Logstash assigns with `=>`.
+    if re.match(r"[^=;]*;\s*[\w ]+=", value) and read_key(literal.keys[-1]).role:
+        # The scanner has taken the first entry of a connection string for a key.
+        key, value = ".".join(literal.keys[:-1]), f"{literal.keys[-1]}={value}"
     names = unknown_names(value)
     return Setting(
         key=key,

@@ -22,6 +22,7 @@ from momlint.products.applications.table import key_table
 from momlint.products.distributions import DISTRIBUTIONS
 from momlint.renames.connections.change import Change
 from momlint.renames.connections.edits import Edits, words_in
+from momlint.renames.connections.kubernetes import KubernetesObjects
 from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.revisions import Revision, pair_sites
 from momlint.renames.connections.sites import COMPOSE, KUBERNETES, Reading, Site
@@ -56,6 +57,7 @@ def read_change(old: Reading | None, new: Reading, repository: Repository, edits
     new_sites = [*_sites(new, repository)]
     old_sites = [*_sites(old, repository)] if old else [*new_sites]
     pair_sites(old_sites, new_sites)
+    _keep_services(old_sites, new_sites, new)
     covered = {
         file for site in (*old_sites, *new_sites) if not site.is_plain or site.has_brokers for file in site.files
     }
@@ -87,6 +89,7 @@ class _Files:
         }
         resolved = {file for site in sites if not site.is_plain for file in site.files if suffix_of(file) != ".env"}
         packaging = {file for file, kind in reading.kinds.items() if kind in FORMATS and kind != "kubernetes"}
+        resolved -= {mount.name for site in sites for client in site.clients for mount in client.mounts}
         self._unread = {file for file in repository.scanned if file not in resolved and file not in packaging}
         self._unread = {file for file in self._unread if not self._is_in_chart(file)}
 
@@ -178,6 +181,37 @@ def _sites(reading: Reading, repository: Repository) -> Iterator[Site]:
             yield Site(_PLATFORMS[package.format], project, reading, is_plain=is_plain)
 
 
+def _keep_services(old_sites: Sequence[Site], new_sites: Sequence[Site], reading: Reading) -> None:
+    """Give each site the Services that it has lost. Only its selector joins one in another folder to a broker."""
+    current = {site.key: site for site in new_sites}
+    taken = {file for site in new_sites if site.is_plain and site.project.broker_services for file in site.files}
+    for old in old_sites:
+        new = current.get(old.key)
+        if new is None or not old.is_plain:
+            continue
+        lost = Project(new.project.file)
+        _add_manifests(
+            lost,
+            [file for file in sorted(old.files - new.files - taken) if reading.kinds.get(file) == "kubernetes"],
+            reading,
+        )
+        if services := [resource for resource in lost.objects if resource.kind == "Service"]:
+            new.files = new.files.union(lost.texts)
+            new.objects = KubernetesObjects(new.project, [*services, *new.project.objects])
+
+
+def _add_manifests(project: Project, files: Sequence[str], reading: Reading) -> None:
+    """Add the objects of some files as they are written. The checks of the work tree report an unreadable one."""
+    objects: list[KubernetesObject] = []
+    for file in files:
+        with reading.entered():
+            source = attempt(partial(open_source, file, reading.workspace.access(file)))
+        if source is not None:
+            project.texts[file] = source.text
+            objects += read_manifest(source, {}, known_products()).resources
+    project.objects = objects
+
+
 def _folders_with_services(
     reading: Reading, covered: Collection[str], repository: Repository, edits: Edits
 ) -> set[str]:
@@ -199,15 +233,9 @@ def _loose_sites(reading: Reading, folders: Collection[str], covered: Collection
             files[posixpath.dirname(file)].append(file)
     for folder, members in files.items():
         project = Project(f"{folder or '.'}/")
-        objects: list[KubernetesObject] = []
-        with reading.entered():
-            for file in members:
-                if source := attempt(partial(open_source, file, reading.workspace.access(file))):
-                    project.texts[file] = source.text
-                    objects += read_manifest(source, {}, known_products()).resources
+        _add_manifests(project, members, reading)
         kustomizations = (text for file, text in project.texts.items() if posixpath.basename(file) in KUSTOMIZATIONS)
         if not any(_CHANGES_OBJECTS.search(text.text) for text in kustomizations):
-            project.objects = objects
             yield Site(KUBERNETES, project, reading, is_plain=True)
 
 

@@ -9,7 +9,6 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.base.environments import are_apart
-from momlint.formats.filesystem import ContainerFiles
 from momlint.products.applications.keys import words_of
 from momlint.renames.connections.addresses import Setting, variable_key
 from momlint.renames.connections.mentions import AddressMention
@@ -108,8 +107,7 @@ class Revision:
 
     def owners_of(self, service: Service) -> list[Client]:
         """Return the containers that are built from the folder of a service, or that have its name."""
-        keys = (service.folder, *service.labels())
-        return [client for key in keys for client in self._clients.get(key, ())]
+        return [client for key in sorted(service.keys) for client in self._clients.get(key, ())]
 
     @cached_property
     def namespaces(self) -> frozenset[str]:
@@ -145,7 +143,7 @@ class Revision:
         clients = defaultdict(list)
         for site in self.sites.values():
             for client in site.clients:
-                for key in {client.service.folder, *client.service.labels()} - {""}:
+                for key in client.service.keys:
                     clients[key].append(client)
         return clients
 
@@ -159,20 +157,15 @@ class Revision:
             return [COMPOSE]
         words = words_of(posixpath.basename(file).removesuffix(suffix_of(file)))
         is_profile = is_settings(file) and len(words) > 1
-        profiles = ((client, _profiles_of(client)) for client in (self.owners_of(service) if is_profile else ()))
-        platforms = sorted({client.site.platform for client, names in profiles if words[-1] in names})
+        owners = self.owners_of(service) if is_profile else ()
+        platforms = sorted({client.site.platform for client in owners if words[-1] in client.profiles})
         return platforms or ([COMPOSE] if is_profile and words[-1] == "docker" and self._stacks else [])
 
     @cached_property
     def _mounted(self) -> set[str]:
         """Return the files that Compose mounts by name."""
-        files = (
-            client.container.files
-            for site in self.sites.values()
-            if site.platform == COMPOSE
-            for client in site.clients
-        )
-        return {mount.name for own in files if isinstance(own, ContainerFiles) for mount in own.mounts}
+        clients = (client for site in self.sites.values() if site.platform == COMPOSE for client in site.clients)
+        return {mount.name for client in clients for mount in client.mounts}
 
     def _scope(self, file: str, platform: str, environments: frozenset[str]) -> Scope:
         stack, folders = nearest_folder(file, self._stacks), file.split("/")[:-1]
@@ -234,12 +227,6 @@ def _host_of(mention: AddressMention) -> str:
 
 def _variable_keys(clients: Iterable[Client]) -> set[str]:
     return {variable_key(name) for client in clients for name in client.container.container.environment}
-
-
-def _profiles_of(client: Client) -> set[str]:
-    variables = client.container.container.environment.items()
-    values = (variable.value for name, variable in variables if not word_lists()["profiles"].isdisjoint(words_of(name)))
-    return {word for value in values for word in words_of(value)}
 
 
 def _folders_above(folder: str) -> list[str]:

@@ -2,15 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
 
-from momlint.renames.connections.broker_side import EditedBroker
+from momlint.renames.connections.broker_side import listeners, names, passwords
+from momlint.renames.connections.broker_side.edited import EditedBroker
+from momlint.renames.connections.broker_side.services import EditedService, edited_services
 from momlint.renames.connections.change import BrokenConnection, Change
 from momlint.renames.connections.client_side import edited_addresses
-from momlint.renames.connections.edits import Place
-from momlint.renames.connections.kubernetes_side import EditedService, edited_services
-from momlint.renames.connections.revisions import paired_servers
-from momlint.renames.connections.sites import Site
+from momlint.renames.connections.edits import Place, longest_word
+from momlint.renames.connections.revisions import labels_of, paired_servers
+from momlint.renames.connections.sites import KUBERNETES, Server, Site
+
+#: One edit may have several of these effects, and only the first is reported.
+_CHECKS: Final = (
+    names.lost_names,
+    listeners.local_listeners,
+    listeners.local_advertisements,
+    names.lost_ports,
+    listeners.new_demands,
+)
+
+
+class _Candidate(NamedTuple):
+    """A server that the change may cut off, with its edited Services. `stopped_at` is set if it is scaled to zero."""
+
+    broker: EditedBroker
+    services: Sequence[EditedService] = ()
+    stopped_at: Place | None = None
 
 
 def broken_connections(change: Change) -> list[BrokenConnection]:
@@ -28,36 +47,63 @@ def broken_connections(change: Change) -> list[BrokenConnection]:
 
 
 def _edited_brokers(change: Change) -> Iterator[BrokenConnection]:
-    brokers: list[EditedBroker] = []
-    services: list[EditedService] = []
-    stopped: list[tuple[EditedBroker, Place]] = []
+    candidates: list[_Candidate] = []
     for key, old in change.old.sites.items():
         new = change.new.sites.get(key)
-        if new is None or new is old:
-            continue
-        stopped += _stopped_workloads(change, old, new)
-        for before, after in paired_servers(old, new):
-            broker = EditedBroker(change, before, after)
-            if broker.is_edited:
-                brokers.append(broker)
-            services += [service for service in edited_services(broker) if service.is_edited]
-    concerned = (*brokers, *(edited.broker for edited in services), *(broker for broker, _ in stopped))
-    change.load({word for broker in concerned for word in broker.search_words})
-    yield from (broker.stopped(count) for broker, count in stopped if broker.is_broker)
-    explained = set()
-    for service in services:
-        for broken in service.breaks() if service.broker.is_broker else ():
-            explained.add(service.broker)
-            yield broken
-    for broker in brokers:
-        if broker not in explained and broker.is_broker:
-            yield from broker.breaks()
+        if new is not None and new is not old:
+            candidates += _candidates(change, old, new)
+    change.load({word for candidate in candidates for word in _search_words(candidate.broker)})
+    for candidate in candidates:
+        if candidate.broker.is_broker:
+            yield from _breaks(candidate)
 
 
-def _stopped_workloads(change: Change, old: Site, new: Site) -> Iterator[tuple[EditedBroker, Place]]:
-    """Yield the servers whose Kubernetes workload has no replicas any more, each with that count."""
+def _candidates(change: Change, old: Site, new: Site) -> Iterator[_Candidate]:
+    """Yield the servers of a site that have an edit. This needs no addresses, so it reads no further file."""
+    successors = dict(paired_servers(old, new))
     for server in old.servers.values():
-        before = server.workload
-        after = before and new.objects.workload_named(before.name, before.namespace)
-        if before and after and after.stopped_at and not before.stopped_at:
-            yield EditedBroker(change, server, server), after.stopped_at
+        successor = successors.get(server)
+        if count := _stopped_at(server, successor, new):
+            yield _Candidate(EditedBroker(change, server, successor or server), stopped_at=count)
+        elif successor is not None and not successor.is_stopped:
+            broker = EditedBroker(change, server, successor)
+            is_edited = _outline(server) != _outline(successor) or bool(passwords.edited_logins(broker))
+            services = [service for service in edited_services(broker) if is_edited or service.is_edited]
+            if is_edited or services:
+                yield _Candidate(broker, services)
+
+
+def _breaks(candidate: _Candidate) -> Iterator[BrokenConnection]:
+    broker = candidate.broker
+    if candidate.stopped_at is not None:
+        yield names.stopped(broker, candidate.stopped_at)
+        return
+    found = [broken for service in candidate.services for broken in service.breaks()]
+    for check in _CHECKS:
+        found = found or [*check(broker)]
+    yield from found
+    yield from passwords.new_passwords(broker)
+
+
+def _stopped_at(server: Server, successor: Server | None, site: Site) -> Place | None:
+    """Return the count of replicas with which the change stops a server. Kubernetes then has no such server."""
+    if server.is_stopped:
+        return None
+    if workload := server.workload:
+        later = site.objects.workload_named(workload.name, workload.namespace)
+        return later.stopped_at if later else None
+    definition = server.container.definition if server.container else None
+    if definition and server.site.platform == KUBERNETES:
+        key = definition.kind, definition.name.value
+        return None if key in server.site.objects.stopped_resources else site.objects.stopped_resources.get(key)
+    return successor.place if successor and successor.container and successor.is_stopped else None
+
+
+def _outline(server: Server) -> object:
+    return server.names, server.forwards, listeners.outline_of(server)
+
+
+def _search_words(broker: EditedBroker) -> set[str]:
+    """Return words of which a file with an address of a broker has one. A variable may supply the host."""
+    logins = passwords.edited_logins(broker)
+    return labels_of(broker.old).union(longest_word(login.old.text) for login in logins if login.old.text)

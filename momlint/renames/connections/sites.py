@@ -5,7 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from momlint.base.environments import environments_in
 from momlint.base.hosts import service_of
 from momlint.formats.compose.networks import replicas
-from momlint.formats.filesystem import ContainerFiles
+from momlint.formats.filesystem import ContainerFiles, Mount
 from momlint.formats.kubernetes import WORKLOADS
 from momlint.formats.model import Project
 from momlint.formats.model import Service as Container
@@ -23,6 +23,7 @@ from momlint.inputs.reading.brokers import read_service
 from momlint.network.broker import Broker
 from momlint.network.locations import At
 from momlint.network.model import Listener
+from momlint.network.users import UserList
 from momlint.products.applications.keys import read_key, words_of
 from momlint.products.applications.table import key_table
 from momlint.products.distributions import DISTRIBUTIONS
@@ -30,7 +31,7 @@ from momlint.renames.connections.addresses import Setting, addresses_in, variabl
 from momlint.renames.connections.edits import Place
 from momlint.renames.connections.kubernetes import KubernetesObjects, KubernetesService, Workload
 from momlint.renames.connections.mentions import AddressMention, setting_of, settings_in_words
-from momlint.renames.files import is_markup, is_settings, suffix_of
+from momlint.renames.files import is_markup, is_settings, suffix_of, word_lists
 from momlint.renames.scanning import literals_in
 from momlint.renames.services import Service, built_folder
 from momlint.source.clients import CLIENT_SERVICES
@@ -131,6 +132,20 @@ class Server:
             if listener.services & services or not (listener.services or listener.port in key_table().other_ports)
         ]
 
+    @cached_property
+    def settings(self) -> list[Setting]:
+        """Return the values of its variables and flags."""
+        return [*self.site.settings_of(self.container)] if self.container else []
+
+    @property
+    def sidecars(self) -> Sequence[Container]:
+        """Return the other containers that use its network stack."""
+        return self.site.sidecars.get(self.container.name, ()) if self.container else ()
+
+    def users_at(self, listener: Listener) -> UserList | None:
+        """Return who may log in at one of its listeners, or None if that is unknown."""
+        return listener.users or (self.broker.users if self.broker else None)
+
     def name_for(self, host: str, namespace: str = "") -> str:
         """Return the name under which it answers a caller in a namespace, or an empty string."""
         if host in self.hosts:
@@ -176,6 +191,21 @@ class Client(NamedTuple):
         """Return its namespace, if that is stated."""
         return _namespace_of(self.container)
 
+    @property
+    def profiles(self) -> set[str]:
+        """Return the words in the variables that may select one of its settings files."""
+        words: set[str] = set()
+        for name, variable in self.container.container.environment.items():
+            if not word_lists()["profiles"].isdisjoint(words_of(name)):
+                words.update(words_of(variable.value))
+        return words
+
+    @property
+    def mounts(self) -> Sequence[Mount]:
+        """Return the files and folders that it has besides its image."""
+        files = self.container.files
+        return files.mounts if isinstance(files, ContainerFiles) else ()
+
 
 class Site:
     """One variant of a project. Both revisions of a site have the same `key`.
@@ -189,7 +219,7 @@ class Site:
         self.key = platform, project.file, project.variant
         self.files = frozenset((project.file, *project.texts, *project.values)) - project.origins.keys()
         self.environments = environments_of(words_of(f"{project.file} {project.variant}"))
-        self.objects = KubernetesObjects(project)
+        self.objects = KubernetesObjects(project, project.objects)
 
     def broker_in(self, container: Container) -> Broker | None:
         """Read the broker that a container runs."""
@@ -266,10 +296,10 @@ class Site:
             if client.container.container.image_name in key_table().other_images:
                 continue
             owner = self.key, client.container.name
-            for address in addresses_in(self._variables(client.container)):
+            for address in addresses_in(self.settings_of(client.container)):
                 slot = owner, address.host.group, address.host.key
                 yield AddressMention(address, slot, "variable", client.service, client)
-            for address in addresses_in(self._embedded_settings(client.container)):
+            for address in addresses_in(self._embedded_settings(client)):
                 slot = owner, address.host.group, address.host.key
                 yield AddressMention(address, slot, "setting", client.service, client)
 
@@ -280,7 +310,8 @@ class Site:
         place = Place(*real_place(self.project, value.file, value.span))
         return Setting(key, value.value, place, group, has_expression="$" in written)
 
-    def _variables(self, container: Container) -> Iterator[Setting]:
+    def settings_of(self, container: Container) -> Iterator[Setting]:
+        """Yield the values of a container's variables and commands."""
         for name, value in container.container.environment.items():
             if name == "HOSTNAME" or name in container.injected:
                 continue
@@ -293,9 +324,9 @@ class Site:
             words = (*started.container.entrypoint, *started.container.command)
             yield from settings_in_words([self.setting("", word, number) for word in words])
 
-    def _embedded_settings(self, container: Container) -> Iterator[Setting]:
+    def _embedded_settings(self, client: Client) -> Iterator[Setting]:
         """Yield the values in the files that come from a ConfigMap, a Secret or a Compose ``configs`` entry."""
-        for mount in container.files.mounts if isinstance(container.files, ContainerFiles) else ():
+        for mount in client.mounts:
             content = mount.content
             if content is None or not (is_settings(mount.target) or is_markup(mount.target)):
                 continue

@@ -1,4 +1,4 @@
-"""Finds a Kubernetes Service that no longer leads to its broker, and a broker's workload that is scaled to zero."""
+"""Finds a Kubernetes Service that no longer leads to its broker."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.products.applications.table import key_table
-from momlint.renames.connections.broker_side import EditedBroker
+from momlint.renames.connections.broker_side.edited import EditedBroker
 from momlint.renames.connections.change import BrokenConnection
 from momlint.renames.connections.kubernetes import Forward, KubernetesService, Workload
 from momlint.renames.connections.sites import Server
@@ -29,8 +29,8 @@ class EditedService(NamedTuple):
 
     @property
     def is_edited(self) -> bool:
-        """Return whether anything has changed that decides where the Service leads."""
-        return _outline(self.old) != _outline(self.new) or self.broker.is_edited
+        """Return whether its selector, its targets or the labels of the pods have changed."""
+        return _outline(self.old) != _outline(self.new)
 
     def breaks(self) -> Iterator[BrokenConnection]:
         """Yield the first way in which the Service misses the broker."""
