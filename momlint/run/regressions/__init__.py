@@ -4,6 +4,7 @@
 
 - `refused_files` reports a file that its own tool has begun to refuse.
 - `lost_connections` reports a client or a link whose broker is gone, and each client that is no longer checked.
+  `reached` finds the candidates, and `vacant_names` rules out that something else has taken the name.
 - `old_doubts` makes an error of a warning whose doubts are older than the change.
 """
 

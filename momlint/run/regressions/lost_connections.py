@@ -7,12 +7,11 @@ can have taken that name, it now leads nowhere. Any other client that is no long
 from __future__ import annotations
 
 import os
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property
 from typing import NamedTuple
 
-from momlint.base.hosts import is_internal, is_loopback, service_of
 from momlint.base.old_files import old_name
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import real_path
@@ -20,21 +19,20 @@ from momlint.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.checks.certainty import graded
 from momlint.findings import Finding, Problem, Related, Span
 from momlint.formats.guesses import Guess, GuessKind
-from momlint.formats.kubernetes import KUSTOMIZATIONS
 from momlint.formats.model import Project, Service
-from momlint.inputs.addresses.endpoints import names_on_networks
 from momlint.inputs.clients.reading import Running, applications_of
-from momlint.inputs.model import DeployedClient, Deployment, Package, real_place
+from momlint.inputs.model import Deployment, Package, real_place
 from momlint.inputs.overview import real_location
 from momlint.network.addresses import Address
 from momlint.network.applications import Application
 from momlint.network.broker import Broker
 from momlint.network.peers import PeerKey
-from momlint.products.identification import broker_distribution
 from momlint.run.affected import is_within
 from momlint.run.regressions.additions import is_document
 from momlint.run.regressions.containers import changed_variables, commands_in
+from momlint.run.regressions.reached import Reached, answered_sessions, links_of
 from momlint.run.regressions.revisions import Client, Contents, Revisions, places_of
+from momlint.run.regressions.vacant_names import VacantNames
 from momlint.run.repeated_connections import stopped_brokers
 
 _Location = tuple[str, Span]
@@ -68,30 +66,9 @@ class LostConnections:
 
     def __init__(self, revisions: Revisions, findings: Sequence[Finding]) -> None:
         self._revisions, self._findings = revisions, findings
-        self._sessions: Counter[str] = Counter()
-        self._attached: set[str] = set()
-        self._answered: set[PeerKey] = set()
-        #: The new deployment of each link whose address leads to no broker.
-        self._unanswered: dict[PeerKey, Deployment] = {}
-        #: The files that each kustomization with brokers applied in the base.
-        self._applied: dict[str, set[str]] = defaultdict(set)
-        for package in (package for unit in revisions.old.units for package in unit.packages):
-            if os.path.basename(package.file) in KUSTOMIZATIONS:
-                self._applied[package.file].update(file for file in package.files if file != package.file)
-        old_reaches = (reach for unit in revisions.old.units for each in _clients_of(unit) for reach in each.reaches)
-        self._certain_before = {key for _, key, resolution in old_reaches if not resolution.doubt}
-        #: The other Compose file of each address that only a shared folder now leads to a broker.
-        self._paired: dict[PeerKey, str] = {}
-        for unit in revisions.new.units:
-            for package, clients in unit.clients:
-                for client in clients:
-                    self._add_client(package, client)
-            for key, resolution in unit.peers:
-                if resolution.targets or resolution.kind == "declared":
-                    self._answered.add(key)
-                else:
-                    self._unanswered[key] = unit
-        self._candidates = [unit for unit in revisions.old.units if self._may_have_lost(unit)]
+        self._reached = Reached(revisions)
+        self._names = VacantNames(revisions, self._reached.applied)
+        self._candidates = [unit for unit in revisions.old.units if self._reached.may_have_lost(unit)]
         self._applications = cache(self._read_applications)
         self._has_edited_code = cache(self._is_edited)
 
@@ -113,36 +90,6 @@ class LostConnections:
         yield from (_fault([*own.values()]) for own in losses.values())
         yield from notes.values()
 
-    def _add_client(self, package: Package, client: DeployedClient) -> None:
-        """Record what a client of the work tree reaches.
-
-        A broker that its kustomization no longer lists has become a project of its own, which nothing applies.
-        A broker in another Compose file of the folder may never run with the client.
-        """
-        applied, sessions = self._applied.get(package.file, ()), set()
-        for session, key, resolution in client.reaches:
-            project = _project_of(resolution.targets[0]) if resolution.targets else ""
-            if key is None:
-                continue
-            self._attached.add(client.id)
-            if resolution.doubt and key in self._certain_before:
-                self._paired[key] = project
-            elif project not in applied or project in package.files:
-                sessions.add(session)
-                self._answered.add(key)
-        self._sessions[client.id] = max(self._sessions[client.id], len(sessions))
-
-    def _may_have_lost(self, unit: Deployment) -> bool:
-        if any(resolution.targets and self._is_lost_link(key) for key, resolution in unit.peers):
-            return True
-        return any(map(self._has_fewer_sessions, _clients_of(unit)))
-
-    def _has_fewer_sessions(self, client: DeployedClient) -> bool:
-        return len(_answered_sessions(client)) > self._sessions[client.id]
-
-    def _is_lost_link(self, key: PeerKey) -> bool:
-        return key in self._unanswered and key not in self._answered
-
     @cached_property
     def _cited(self) -> set[tuple[str, int]]:
         """Return the lines that a fault in a connection already cites."""
@@ -157,15 +104,15 @@ class LostConnections:
     def _client_outcomes(self, unit: Deployment) -> Iterator[_Loss | Problem]:
         old = self._revisions.old.contents(unit)
         for client in old.clients.values():
-            successor = self._successor(client) if self._has_fewer_sessions(client.deployed) else None
+            successor = self._successor(client) if self._reached.has_fewer_sessions(client.deployed) else None
             if successor is None:
                 continue
             new_id = successor.application.owner.id if successor.application else ""
-            if len(_answered_sessions(client.deployed)) <= self._sessions[new_id]:
+            if len(answered_sessions(client.deployed)) <= self._reached.sessions[new_id]:
                 continue  # Only its project has another name.
             if losses := [*self._client_losses(unit, client, successor)]:
                 yield from losses
-            elif new_id not in self._attached:
+            elif new_id not in self._reached.attached:
                 yield self._note(client, successor)
 
     def _successor(self, client: Client) -> _Successor | None:
@@ -183,7 +130,7 @@ class LostConnections:
         return max(successors, key=self._checked_sessions, default=None)
 
     def _checked_sessions(self, successor: _Successor) -> int:
-        return self._sessions[successor.application.owner.id] if successor.application else -1
+        return self._reached.sessions[successor.application.owner.id] if successor.application else -1
 
     @cached_property
     def _packages(self) -> Mapping[Hashable, list[Package]]:
@@ -223,9 +170,9 @@ class LostConnections:
         for session in application.sessions:
             addresses = [connection.address for connection in session.connections if connection.address]
             keys = [(application.owner.id, address.host, address.port) for address in addresses]
-            if not addresses or not self._answered.isdisjoint(keys):
+            if not addresses or not self._reached.answered.isdisjoint(keys):
                 continue
-            if all(self._is_gone(each, targets.get((each.host, each.port), ()), unit) for each in addresses):
+            if all(self._names.is_gone(each, targets.get((each.host, each.port), ()), unit) for each in addresses):
                 address = addresses[0]
                 at = real_place(successor.project, application.owner.file_of(address.at), address.at.span)
                 guesses = (*old.opened.guesses, *successor.project.guesses)
@@ -236,65 +183,31 @@ class LostConnections:
 
     def _link_losses(self, unit: Deployment) -> Iterator[_Loss]:
         """Yield a loss for each end of a link whose addresses all led to brokers that are gone."""
-        targets = {key: resolution.targets for key, resolution in unit.peers if resolution.kind == "found"}
-        callers = {key[0]: self._unanswered[key] for key in targets if self._is_lost_link(key)}
+        targets = {key: resolution.targets for key, resolution in links_of(unit) if resolution.kind == "found"}
+        callers = {key[0]: self._reached.homes[key[0]] for key in targets if self._reached.is_lost_link(key)}
         for caller, new_unit in callers.items():
             old, new = self._revisions.old.contents(unit), self._revisions.new.contents(new_unit)
             broker = new.brokers.get(caller)
-            if broker is None or caller not in new.opened.workloads:
+            if broker is None or caller not in old.brokers or caller not in new.opened.workloads:
                 continue
             if not self._revisions.state_of(unit).has_working_links:
                 return
+            # Linking replaces the seeds of a cluster with its members. It goes on without one of them.
+            dialled = {address.host for addresses in _dialled_by_routes(old.brokers[caller]) for address in addresses}
             for addresses in _dialled_by_routes(broker):
+                if addresses[0].host not in dialled:
+                    continue
                 keys = [(caller, address.host, address.port) for address in addresses]
                 pairs = zip(addresses, keys, strict=True)
-                if all(self._is_lost_link(key) and self._is_gone(to, targets.get(key, ()), unit) for to, key in pairs):
+                if all(
+                    self._reached.is_lost_link(key) and self._names.is_gone(to, targets.get(key, ()), unit)
+                    for to, key in pairs
+                ):
                     address = addresses[0]
                     at = real_location(new.opened, broker.file_of(address.at), address.at.span)
                     doubt = self._guess_doubt((*old.opened.guesses, *new.opened.guesses), at, address)
                     name = new.opened.workloads[caller].name
                     yield _Loss(name, address.host, at, *_definition(old, targets[keys[0]][0]), doubt, is_client=False)
-
-    def _is_gone(self, address: Address, targets: Sequence[str], unit: Deployment) -> bool:
-        """Return whether an address named the container of a broker, and nothing can have that name now."""
-        broker = self._revisions.old.contents(unit).opened.workloads.get(targets[0]) if targets else None
-        if broker is None or is_loopback(address.host):
-            return False
-        is_qualified_name = broker.pod and service_of(address.host, "")[1] == broker.pod.namespace.name
-        if not (is_internal(address.host) or is_qualified_name) or self._may_be_replaced:
-            return False
-        home = _project_of(targets[0])
-        homes = {(package.file, package.variant) for package in unit.packages if package.file == home}
-        brokers = ((target, variant) for target in targets for _, variant in homes)
-        if not self._new_brokers.isdisjoint(brokers):
-            return False  # The broker still runs, and has only lost the name.
-        dropped = self._applied.get(home, ())
-        for host in (address.host, service_of(address.host, "")[0]):
-            takers = self._holders[host] - (self._old_holders[host] - homes)
-            if any(file not in dropped for file, _ in takers):
-                return False
-        return True
-
-    @cached_property
-    def _new_brokers(self) -> set[tuple[str, str]]:
-        """Return the id of each broker in the work tree, with each variant that starts it."""
-        packages = (package for unit in self._revisions.new.units for package in unit.packages)
-        return {(f"{package.file}#{name}", package.variant) for package in packages for name in package.services}
-
-    @cached_property
-    def _holders(self) -> Mapping[str, set[tuple[str, str]]]:
-        return _holders_of_names(self._revisions.new.projects.values())
-
-    @cached_property
-    def _old_holders(self) -> Mapping[str, set[tuple[str, str]]]:
-        return _holders_of_names(self._revisions.old.projects.values())
-
-    @cached_property
-    def _may_be_replaced(self) -> bool:
-        """Return whether the change adds a broker, unread input or another possible source of names."""
-        revisions = self._revisions
-        added = _name_takers(revisions.new.projects.values()) - _name_takers(revisions.old.projects.values())
-        return bool(added) or revisions.additions.may_supply_names
 
     def _guess_doubt(self, guesses: Iterable[Guess], at: _Location, address: Address) -> str:
         """Return the doubt of a guess that may decide the address, or whether its broker runs."""
@@ -322,7 +235,7 @@ class LostConnections:
 
     def _pairing_doubt(self, key: PeerKey, client: str) -> str:
         """Return a doubt if another Compose file has the broker. One that has the client too is an alternative."""
-        file = self._paired.get(key)
+        file = self._reached.paired.get(key)
         if file is None:
             return ""
         projects = (self._revisions.new.projects[package] for package in self._packages.get(file, []))
@@ -360,43 +273,15 @@ class LostConnections:
         return Problem("MOM848", span, message, advice, file=file, data={"client": name})
 
 
-def _clients_of(unit: Deployment) -> Iterator[DeployedClient]:
-    return (client for _, clients in unit.clients for client in clients)
-
-
-def _project_of(broker: str) -> str:
-    """Return the main file of the project in the id of a packaged broker."""
-    return broker.rpartition("#")[0]
-
-
-def _answered_sessions(client: DeployedClient) -> set[int]:
-    return {session for session, key, _ in client.reaches if key}
-
-
 def _dialled_by_routes(broker: Broker) -> Iterator[Sequence[Address]]:
     """Yield the addresses of each end of a broker's routes. A link needs only one of them."""
     ends = (end for route in broker.routes for end in (route.local, route.remote))
     yield from dict.fromkeys(end.addresses for end in ends if end.addresses)
-
-
-def _holders_of_names(projects: Iterable[Project]) -> Mapping[str, set[tuple[str, str]]]:
-    """Map each host name to the main file and variant of each project in which a running service has it."""
-    holders = defaultdict(set)
-    for project in projects:
-        for service in project.services:
-            for _, host in names_on_networks(service):
-                holders[host].add((project.file, project.variant))
-    return holders
-
-
-def _name_takers(projects: Iterable[Project]) -> set[Hashable]:
-    """Return the brokers, the unread workloads and the gaps of some projects."""
-    takers: set[Hashable] = set()
-    for project in projects:
-        takers.update(service.name for service in project.services if broker_distribution(service))
-        takers.update((workload.name, workload.file) for workload in project.unread)
-        takers.update((problem.file, problem.message) for problem in project.problems)
-    return takers
+    # The nodes of a mirror are the clusters that it dials.
+    for node in broker.nodes if broker.shares_nodes else ():
+        servers = [(server, *server.rpartition(":")[::2]) for server in sorted(node.hosts)]
+        if addresses := [Address(text, host, int(port), node.at) for text, host, port in servers if port.isdecimal()]:
+            yield addresses
 
 
 def _definition(old: Contents, broker: str) -> tuple[str, _Location]:

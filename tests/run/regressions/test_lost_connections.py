@@ -14,7 +14,7 @@ from tests.run.regressions.deployments import (
     service,
     workload,
 )
-from tests.support.evidence import compose
+from tests.support.evidence import compose, kafka
 from tests.support.repositories import mosquitto, run, verdict
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -195,3 +195,54 @@ def test_removing_the_far_end_of_a_bridge_fails(address, expected):
     before = {"compose.yaml": compose(edge=edge, hub=hub), "edge.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()}
     edits = {"compose.yaml": compose(edge=edge), "edge.conf": mosquitto(address), "hub.conf": None}
     assert faults(check_edit(before, edits)) == expected
+
+
+def nats_server(name):
+    return {"image": "nats:2.11", "command": ["-c", "/etc/nats/n.conf"], "volumes": [f"./{name}.conf:/etc/nats/n.conf"]}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("hub", "edge", "expected"),
+    [
+        ("leafnodes {port: 7422}", 'leafnodes {remotes: [{url: "nats://hub:7422"}]}', ERROR),
+        ("cluster {name: c, port: 6222}", 'cluster {name: c, port: 6222, routes: ["nats://hub:6222"]}', []),
+    ],
+    ids=["leaf", "cluster"],
+)
+def test_a_removed_server_leaves_its_configuration_behind(hub, edge, expected):
+    before = {"compose.yaml": compose(edge=nats_server("edge"), hub=nats_server("hub"))}
+    before |= {"hub.conf": f"port: 4222\n{hub}\n", "edge.conf": f"port: 4222\n{edge}\n"}
+    assert faults(check_edit(before, {"compose.yaml": compose(edge=nats_server("edge"))})) == expected
+
+
+@pytest.mark.slow
+def test_a_patch_deletes_the_broker_of_one_overlay():
+    before = {name.replace("k8s", "k8s/base"): text for name, text in manifests().items()}
+    before["k8s/base/kustomization.yaml"] = "resources: [bus.yaml, orders.yaml]\n"
+    before |= {f"k8s/{name}/kustomization.yaml": "resources: [../base]\n" for name in ("dev", "prod")}
+    edits = {
+        "k8s/prod/kustomization.yaml": "resources: [../base]\npatches: [{path: delete.yaml}]\n",
+        "k8s/prod/delete.yaml": "$patch: delete\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: bus}\n",
+    }
+    assert faults(check_edit(before, edits)) == ERROR
+
+
+@pytest.mark.slow
+def test_removing_the_target_of_a_mirror_fails():
+    topics = ("offset-syncs.topic.", "checkpoints.topic.", "heartbeats.topic.", "")
+    topics += ("offset.storage.", "status.storage.", "config.storage.")
+    settings = "clusters=a,b\na.bootstrap.servers=bus:9092\nb.bootstrap.servers=far:9092\na->b.enabled=true\n"
+    settings += "".join(f"{topic}replication.factor=1\n" for topic in topics)
+    far = kafka(
+        CLUSTER_ID="r1Sh-9_ISia_zwGINzRvyQ",
+        KAFKA_CONTROLLER_QUORUM_VOTERS="1@far:9093",
+        KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://far:9092",
+    )
+    mirror = {
+        "image": "apache/kafka:3.9.0",
+        "command": "/opt/kafka/bin/connect-mirror-maker.sh /mm2.properties",
+        "volumes": ["./mm2.properties:/mm2.properties"],
+    }
+    before = {"compose.yaml": compose(bus=kafka(), far=far, mirror=mirror), "mm2.properties": settings}
+    assert faults(check_edit(before, {"compose.yaml": compose(bus=kafka(), mirror=mirror)})) == ERROR
