@@ -2,9 +2,12 @@
 
     python -m bench.bench_driver tables [--brokers 1000] [--engine auto] [--no-serial]
     python -m bench.bench_driver edges [--edges 100000]
+    python -m bench.bench_driver budgets [--brokers 100] [--topics 4000]
 
 `tables` plans a topology with three links per broker on Spark, with a colour for each link. It then checks the tables
-in one process and on Spark. `edges` checks a fleet of Mosquitto brokers in the same two ways.
+in one process and on Spark. `edges` checks a fleet of Mosquitto brokers in the same two ways. `budgets`
+checks a torus of brokers whose topics have latency and hop budgets, under two failed links. The last line gives the
+driver's CPU time as a share of the serial check's, and of all Python processes of the check on Spark.
 
 The driver is the momlint process with its Python children. Local Spark has one Java process, which serves both the
 driver and the workers, so it has its own columns. Memory is the sum of the peak resident sizes. The benchmark needs
@@ -22,7 +25,13 @@ import subprocess
 import sys
 import tempfile
 import time
+from math import isqrt
 from pathlib import Path
+from random import Random
+from typing import NamedTuple
+
+import networkx as nx
+import yaml
 
 from bench.bench_condense import regular_topology
 from bench.bench_folder import ROOT
@@ -32,6 +41,30 @@ from bench.edge_fleets import write_fleet
 ROLES = ("driver", "Java", "workers")
 #: The role, CPU seconds and peak MB of each process.
 Usage = dict[int, tuple[str, float, float]]
+
+
+class Run(NamedTuple):
+    """The output of a command, and the CPU seconds of each role."""
+
+    output: str
+    seconds: dict[str, float]
+
+
+def torus_with_budgets(brokers: int, topics: int) -> dict[str, object]:
+    """Return a square torus that survives two failed links. Latencies differ a little from costs, so ties matter."""
+    rng, side = Random(1), isqrt(brokers)
+    graph = nx.relabel_nodes(nx.grid_2d_graph(side, side, periodic=True), lambda place: f"b{place[0]}-{place[1]}")
+    links = []
+    for ends in graph.edges:
+        cost = rng.randint(1, 20)
+        links.append({"between": [*ends], "cost": cost, "latency_ms": cost + rng.randint(0, 20) / 10})
+    entries = {}
+    for number in range(topics):
+        source, *dests = rng.sample([*graph], 4)
+        budget = {"max_latency_ms": 20 * side} if number % 4 else {"max_hops": 3 * side}
+        entries[f"t{number}"] = {"publishers": [source], "subscribers": dests, **budget}
+    failures = {"tolerate": {"links": 2}}
+    return {"momlint": 1, "brokers": [*graph], "links": links, "topics": entries, "failures": failures}
 
 
 def sample(process: int, role: str, usage: Usage) -> None:
@@ -48,8 +81,8 @@ def sample(process: int, role: str, usage: Usage) -> None:
                 sample(int(child), "workers" if role == "Java" else role, usage)
 
 
-def measure(title: str, arguments: list[str], folder: Path) -> str:
-    """Run a momlint command, print a row with the use of each role, and return the command's output."""
+def measure(title: str, arguments: list[str], folder: Path) -> Run:
+    """Run a momlint command, and print a row with the use of each role."""
     usage: Usage = {}
     with (folder / "output").open("w+") as output:
         process = subprocess.Popen(
@@ -68,14 +101,15 @@ def measure(title: str, arguments: list[str], folder: Path) -> str:
     used = [[(seconds, peak) for own, seconds, peak in usage.values() if own == role] for role in ROLES]
     cells = (f"{sum(seconds for seconds, _ in own):10.1f}{sum(peak for _, peak in own):8,.0f}" for own in used)
     print(f"{title:18}{''.join(cells)}", flush=True)
-    return printed
+    return Run(printed, {role: sum(seconds for seconds, _ in own) for role, own in zip(ROLES, used, strict=True)})
 
 
 def main() -> None:
     """Run the benchmark and print its table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("work", choices=("tables", "edges"))
-    parser.add_argument("--brokers", type=int, default=1000)
+    parser.add_argument("work", choices=("tables", "edges", "budgets"))
+    parser.add_argument("--brokers", type=int, help="by default 1000 for `tables`, and 100 for `budgets`")
+    parser.add_argument("--topics", type=int, default=4000)
     parser.add_argument("--edges", type=int, default=100_000)
     parser.add_argument("--engine", default="auto")
     parser.add_argument("--master", default="local[2]")
@@ -83,18 +117,27 @@ def main() -> None:
     options = parser.parse_args()
     print(f"{'':18}{''.join(f'{role:>18}' for role in ROLES)}\n{'':18}{'     cpu s      MB' * len(ROLES)}")
     with tempfile.TemporaryDirectory() as name:
-        folder, target = Path(name), "estate.mom.yaml" if options.work == "tables" else "fleet"
+        folder, target = Path(name), "fleet" if options.work == "edges" else "estate.mom.yaml"
         if options.work == "tables":
-            (folder / target).write_text(topology_text(regular_topology(options.brokers, 6, seed=7)))
+            (folder / target).write_text(topology_text(regular_topology(options.brokers or 1000, 6, seed=7)))
             plan = ["plan", target, "--in-place", "--output", "tables.parquet", "--spark", options.master]
             measure("plan on Spark", plan, folder)
+        elif options.work == "budgets":
+            topology = torus_with_budgets(options.brokers or 100, options.topics)
+            (folder / target).write_text(yaml.safe_dump(topology, sort_keys=False, default_flow_style=None))
         else:
             write_fleet(folder / target, options.edges)
         check = ["check", target, "--engine", options.engine, "--timeout", "3600", "--format", "json"]
         on_spark = ["--runner", "spark", "--spark", options.master, "--shard-seconds", "3600"]
-        report = measure("check on Spark", [*check, *on_spark], folder)
-        if not options.no_serial and measure("check, serial", check, folder) != report:
-            raise SystemExit("the reports differ")
+        sharded = measure("check on Spark", [*check, *on_spark], folder)
+        if options.no_serial:
+            return
+        serial = measure("check, serial", check, folder)
+    if serial.output != sharded.output:
+        raise SystemExit("the reports differ")
+    driver = sharded.seconds["driver"]
+    of_serial, of_sharded = driver / serial.seconds["driver"], driver / (driver + sharded.seconds["workers"])
+    print(f"driver: {of_serial:.1%} of the serial check, {of_sharded:.1%} of the check on Spark")
 
 
 if __name__ == "__main__":

@@ -116,6 +116,8 @@ def column_of(kind: Any) -> ArrowColumn:
         return _converted(_TEXT, json.dumps, json.loads)
     if arguments == (Phrase, str):
         return _converted(_TEXT, lambda text: json.dumps(_phrase_data(text)), _phrase_from_json)
+    if arguments == (Phrase, str, type(None)):
+        return _optional(column_of(Phrase | str))
     if arguments[:1] == (SourceLines,):
         return _converted(column_of(tuple[list[str], list[tuple[int, int]], list[str]]), _lines_data, _lines_from_data)
     if origin in {Union, types.UnionType} and len(arguments) == 2 and arguments[1] is type(None):

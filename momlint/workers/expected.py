@@ -6,7 +6,7 @@ import os
 import stat
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from momlint.analysers.interface import EngineChoice
 from momlint.base.access import Access
@@ -14,6 +14,9 @@ from momlint.base.read_cache import once_per_run
 from momlint.inputs.model import Unit, file_count, first_file
 from momlint.workers.guard import ChildSupervisor, ShardLimits
 from momlint.workers.work import UnitFault, Work
+
+if TYPE_CHECKING:
+    from momlint.topology.resolved import Topology
 
 #: CPU seconds per file, mostly for the z3 cross-check (bench/bench_fleet.py).
 A_FILE = 0.055
@@ -29,6 +32,12 @@ A_BROKER_AND_COLOUR = 6.0e-6
 A_BROKER_AND_COLOUR_BY_SMT = 50.0e-6
 #: CPU seconds per byte of external recovery tables.
 A_BYTE_OF_TABLES = 0.5e-6
+#: CPU seconds to find a budgeted route's paths after one failure: fixed, and per broker (bench/bench_driver.py).
+A_PATH, A_PATH_AND_BROKER = 60e-6, 1.6e-6
+#: A typical path has so many hops for each unit of the square root of the brokers, as in a grid.
+_HOPS_PER_ROOT = 0.6
+#: From this many simultaneous failures, each route needs a search in every colour.
+_DEEPEST = 20
 #: Inspect file contents only in runs of at most this many files, each of at most `SMALL` bytes.
 FEW = 4
 #: The time limit for inspecting one file, in seconds.
@@ -103,8 +112,34 @@ def size_of(path: str) -> int:
     return status.st_size if stat.S_ISREG(status.st_mode) else 0
 
 
+def path_seconds(brokers: int, routes: int, depth: int, colours: int) -> float:
+    """Estimate the CPU seconds to follow budgeted routes through up to `depth` failures on their paths.
+
+    `brokers` counts those that carry transit. No route needs more searches than there are `colours`.
+    """
+    hops = max(_HOPS_PER_ROOT * brokers**0.5, 2)
+    searches = min(hops ** min(max(depth, 0), _DEEPEST), colours)
+    return float(routes * searches * (A_PATH + A_PATH_AND_BROKER * brokers))
+
+
+def _tolerance_seconds(topology: Topology) -> float:
+    """Estimate the CPU seconds for the budgets and the combined failures under ``tolerate``."""
+    from momlint.analysers.routed.recovery.implied import MAX_IMPLIED
+    from momlint.analysers.routed.smt.expected import expected_cut_seconds
+
+    if topology.tolerate is None or topology.protocol == "relay":
+        return 0.0
+    depth = max((case.size for case in topology.tolerate.cases), default=0)
+    budgeted = [topic for topic in topology.topics if topic.has_latency_budget or topic.max_hops is not None]
+    routes = sum(len(topic.publishers) * len(topic.subscribers) for topic in budgeted)
+    seconds = path_seconds(sum(broker.transit for broker in topology.brokers), routes, depth, MAX_IMPLIED)
+    if depth > 1:
+        seconds += expected_cut_seconds(len(topology.brokers) + 2 * len(topology.links), depth)
+    return seconds
+
+
 def _scenario_seconds(path: str, by_smt: bool) -> float:
-    """Estimate the CPU seconds for the colours and recovery tables of a file."""
+    """Estimate the CPU seconds for the colours, tolerated failures and recovery tables of a file."""
     from momlint.topology import load_source
     from momlint.topology.files import read_file
 
@@ -119,7 +154,7 @@ def _scenario_seconds(path: str, by_smt: bool) -> float:
         if topology is None:
             continue
         rate = A_BROKER_AND_COLOUR_BY_SMT if by_smt else A_BROKER_AND_COLOUR
-        seconds += len(topology.brokers) * len(topology.colours) * rate
+        seconds += len(topology.brokers) * len(topology.colours) * rate + _tolerance_seconds(topology)
         if topology.recovery_file is not None:
             seconds += _size_of_tables(topology.recovery_file) * A_BYTE_OF_TABLES
     return seconds

@@ -33,9 +33,11 @@ from momlint.analysers.routed.questions.question import (
     RoutingQuery,
     Verdict,
 )
+from momlint.analysers.routed.questions.spread import PartSolver
+from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.requests import decide_routing
 from momlint.analysers.routed.smt import SmtEngine
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import Phrase, phrase
 from momlint.topology.takeover import Takeovers
 from momlint.workers.work import Common, UnitFault, Work
 
@@ -46,21 +48,26 @@ Ids: TypeAlias = NDArray[np.int32]
 
 @dataclass(frozen=True, slots=True)
 class PartAnswer:
-    """The result of part of a query: the sorted failed deliveries, or the reason why it is undecided."""
+    """The result of part of a query: the sorted failed deliveries, or the reason why it is undecided.
+
+    `refusal` says why the solver refused a witness.
+    """
 
     failing: NDArray[np.int64]
-    undecided: str | None = None
+    undecided: Phrase | str | None = None
+    refusal: Phrase | str | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class PartCuts:
-    """The single points of failure that one worker found."""
+    """The single points of failure that one worker found. For the last fields, see `PartAnswer`."""
 
     element: NDArray[np.int64]
     pairs: NDArray[np.int64]
     source: NDArray[np.int64]
     dest: NDArray[np.int64]
-    undecided: str | None = None
+    undecided: Phrase | str | None = None
+    refusal: Phrase | str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +86,7 @@ class Times:
     colour_hops: NDArray[np.int32]
     colour_latency: NDArray[np.int64]
     large: tuple[str, ...] = ()
-    undecided: str | None = None
+    undecided: Phrase | str | None = None
 
 
 @dataclass(slots=True)
@@ -125,11 +132,23 @@ class SharedOverlay:
 
 
 def _answer(
-    name: str, timeout: float | None, ask: Callable[[GraphEngine | SmtEngine], T | QueryUndecided]
+    given: str | PartSolver, timeout: float | None, ask: Callable[[GraphEngine | PartSolver], T | QueryUndecided]
 ) -> T | QueryUndecided:
-    """Run a query on the named engine within the time limit."""
-    engine = GraphEngine() if name == "graph" else SmtEngine.named(name, timeout)
-    return in_time(name, timeout or QUESTION_SECONDS, lambda: ask(engine))
+    """Run a query on an engine, which may be given by name, within the time limit."""
+    engine: GraphEngine | PartSolver
+    if isinstance(given, str):
+        engine = GraphEngine() if given == "graph" else SmtEngine.named(given, timeout)
+    else:
+        engine = given
+    return in_time(engine.name, timeout or QUESTION_SECONDS, lambda: ask(engine))
+
+
+def reasons_of(parts: Sequence[PartAnswer] | Sequence[PartCuts]) -> tuple[str, ...]:
+    """Return the reason of each undecided part. Raise `WrongWitness` if the solver refused the witness of a part."""
+    for part in parts:
+        if part.refusal is not None:
+            raise WrongWitness(part.refusal)
+    return tuple(part.undecided for part in parts if part.undecided is not None)
 
 
 # Queries
@@ -143,7 +162,7 @@ class DecideParts(Work[PartAnswer]):
     """
 
     shared: SharedOverlay
-    engine: str
+    engine: str | PartSolver
     timeout: float | None
     kind: Kind
     bound: int | None
@@ -176,10 +195,13 @@ class DecideParts(Work[PartAnswer]):
 
     def run(self, unit: int) -> PartAnswer:
         """Run one part of the query."""
-        verdict = _answer(
-            self.engine, self.timeout, lambda engine: decide_routing(engine, self.shared.given(), self.question(unit))
-        )
-        none = np.zeros(0, np.int64)
+        overlay, none = self.shared.given(), np.zeros(0, np.int64)
+        try:
+            verdict = _answer(
+                self.engine, self.timeout, lambda engine: decide_routing(engine, overlay, self.question(unit))
+            )
+        except WrongWitness as refusal:
+            return PartAnswer(none, refusal=str(refusal))
         if isinstance(verdict, QueryUndecided):
             return PartAnswer(none, verdict.reason)
         return PartAnswer(verdict.failing if isinstance(verdict, Refuted) else none)
@@ -212,7 +234,7 @@ class SurveyParts(Work[PartCuts]):
     """Finds single points of failure in parallel. Unit i checks the links, brokers and groups in ``asked[i]``."""
 
     shared: SharedOverlay
-    engine: str
+    engine: str | PartSolver
     timeout: float | None
     elements: Elements
     asked: list[list[int]]
@@ -236,9 +258,12 @@ class SurveyParts(Work[PartCuts]):
     def run(self, unit: int) -> PartCuts:
         """Find the single points of failure in one work unit."""
         asked = self.asked[unit]
-        result = _answer(
-            self.engine, self.timeout, lambda engine: engine.survey(self.shared.given(), self.elements, asked)
-        )
+        try:
+            result = _answer(
+                self.engine, self.timeout, lambda engine: engine.survey(self.shared.given(), self.elements, asked)
+            )
+        except WrongWitness as refusal:
+            return replace(_no_cuts(None), refusal=str(refusal))
         if isinstance(result, QueryUndecided):
             return _no_cuts(result.reason)
         rows = np.array([(cut.element, cut.pairs, cut.source, cut.dest) for cut in result], np.int64).reshape(-1, 4)
@@ -249,7 +274,7 @@ class SurveyParts(Work[PartCuts]):
         return _no_cuts(f"part {unit + 1} of {self.units}: {fault.reason}")
 
 
-def _no_cuts(reason: str) -> PartCuts:
+def _no_cuts(reason: str | None) -> PartCuts:
     none = np.zeros(0, np.int64)
     return PartCuts(none, none, none, none, reason)
 
@@ -322,6 +347,7 @@ class TimeParts(Work[Times]):
     takeover: Takeovers
     unknown: NDArray[np.integer]
     bounds: list[int] = field(default_factory=list)
+    slowest_only: bool = False
     result_type: ClassVar[type[Any]] = Times
     sharded_by: ClassVar[str] = "broker pair"
 
@@ -350,6 +376,7 @@ class TimeParts(Work[Times]):
             takeover=self.takeover,
             unknown=self.unknown,
         )
+        result = result.slowest_only(self.shared.given()) if self.slowest_only else result
         small = result.latency.dtype != np.object_
         none = np.zeros(0, np.int64)
         return Times(

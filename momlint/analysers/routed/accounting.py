@@ -13,6 +13,7 @@ import numpy as np
 
 from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.overlay.ragged import without
+from momlint.analysers.routed.query_runner import UndecidedScope
 from momlint.base.phrasing import phrase
 
 if TYPE_CHECKING:
@@ -120,4 +121,6 @@ def confirm_budgets(context: CheckContext, drafts: Iterable[Draft]) -> None:
         return
     named = {subject for draft in drafts for names in draft.about for subject in names}
     exceeded = (budget for budget in paths.model.budgets if subjects.budget(budget.topic, budget.measure) in named)
-    context.ask.confirm(BudgetsRequest(paths, phrase("whether-budgets-hold")), frozenset(exceeded))
+    subject = phrase("whether-budgets-hold")
+    context.ask.scopes[subject] = UndecidedScope(context.budget_topics("latency", "hops"))
+    context.ask.confirm(BudgetsRequest(paths, subject), frozenset(exceeded))

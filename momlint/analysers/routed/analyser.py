@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final, Literal
 from momlint.analysers.catalogue import SECTIONS_OF_FAMILY, rule_names
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
-from momlint.analysers.routed.query_runner import QUESTION_SECONDS, Disagreement, QueryRunner
+from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -27,6 +27,7 @@ from momlint.topology.load import LoadedTopology
 from momlint.verdict import Credit, Property
 
 if TYPE_CHECKING:
+    from momlint.analysers.routed.budgets.model import Measure
     from momlint.analysers.routed.diagnosis.context import CheckContext
     from momlint.analysers.routed.recovery.colours import FailedElements
     from momlint.findings import ReportSection
@@ -38,6 +39,13 @@ FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "
 SETTLES: Final = "MOM410"
 #: From this many brokers, it pays to omit the next hops towards twin leaves.
 MANY_BROKERS = 200
+#: The budgets that each rule reads. If it runs out of time, the topics without such a budget stay decided.
+_BUDGET_MEASURES: Final[dict[str, tuple[Measure, ...]]] = {
+    "MOM601": ("latency",),
+    "MOM602": ("hops",),
+    "MOM603": ("latency",),
+    "MOM604": ("latency", "hops"),
+}
 
 
 def read_tables(loaded: LoadedTopology, services: FleetServices) -> str | None:
@@ -187,9 +195,12 @@ class RoutedAnalysis:
             if not limited(
                 self.request.timeout or QUESTION_SECONDS, partial(_collect_drafts, drafts, check, self.context)
             ):
-                self.context.ask.undecided.append(
-                    (phrase("whether-rule-applies", code=code), _time_limit_reason(self.request))
-                )
+                scope = UndecidedScope()
+                if code in _BUDGET_MEASURES:
+                    topics = self.context.budget_topics(*_BUDGET_MEASURES[code])
+                    scope = UndecidedScope(topics, MORE_TIME)
+                subject = phrase("whether-rule-applies", code=code)
+                self.context.ask.leave_undecided(subject, _time_limit_reason(self.request), scope)
         except ReplayError as error:
             self.disagreed(code, error)
         return drafts
@@ -210,15 +221,21 @@ class RoutedAnalysis:
             if context.asked_arrival:
                 record_lost_messages(self._ledger, context)
                 self._exempt_routes = record_exemptions(self._ledger, context)
-            if self.request.selects("MOM601") and context.latencies is not None:
+            return ()
+
+        def measure(context: CheckContext) -> Iterable[Draft]:
+            if context.latencies is not None:
                 self._slowest_ms = context.latencies.slowest_ms()
                 if self.request.selects("MOM604") and (paths := context.longest_paths) is not None:
-                    self._slowest_ms = max(self._slowest_ms, float(paths.slowest * paths.model.unit))
+                    self._slowest_ms = max(self._slowest_ms, float(paths.found.slowest * paths.model.unit))
                 if context.latencies.lacks_a_latency():
                     self._assumed["missing-latencies"] = 0
             return ()
 
         self._run("MOM303", account)
+        has_timed_out = phrase("whether-rule-applies", code="MOM601") in self.context.ask.scopes
+        if self.request.selects("MOM601") and not has_timed_out:
+            self._run("MOM601", measure)
 
     def _checked_requirements(self) -> tuple[CheckedRequirement, ...]:
         ask = self.context.ask
@@ -226,7 +243,7 @@ class RoutedAnalysis:
             self._ledger.leave_undecided("the engines disagree")
         for subject, reason in ask.undecided:
             if (subject, reason) not in self._unrelated:
-                self._ledger.leave_undecided(reason, ask.too_many.get(subject))
+                self._ledger.leave_undecided(reason, ask.scopes.get(subject, UndecidedScope()).topics)
         return self._ledger.records(self.loaded)
 
     def disagreed(self, code: str, error: ReplayError) -> None:
@@ -365,9 +382,8 @@ class RoutedAnalysis:
         # Deselecting MOM901 or MOM902 hides the finding but does not make the run pass.
         for subject, why in self.context.ask.undecided:
             draft = _undecided_finding(where, subject, why, self.request)
-            if subject in self.context.ask.too_many:  # Neither more time nor another engine lifts this limit.
-                draft = replace(draft, help=phrase("tolerate-fewer-failures"))
-            yield draft
+            advice = self.context.ask.scopes.get(subject, UndecidedScope()).advice
+            yield draft if advice is None else replace(draft, help=advice)
         for difference in self.context.ask.disagreements:
             yield Draft(
                 "MOM902",
@@ -417,7 +433,7 @@ def _undecided_finding(where: Place, subject: str, why: str, request: Request) -
         "MOM901",
         where,
         phrase("undecided", subject=subject, why=why),
-        help="increase `--timeout`" if by_graph else "increase `--timeout`, or use `--engine graph`",
+        help=MORE_TIME if by_graph else f"{MORE_TIME}, or use `--engine graph`",
     )
 
 

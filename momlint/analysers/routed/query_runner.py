@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
 
 from momlint.analysers.interface import EngineChoice
-from momlint.analysers.routed.questions.failures import Smallest, Survey
+from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, FailureEngine, Survey
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, RoutingQuery, Verdict
 from momlint.analysers.routed.questions.witness import Witnesses, WrongWitness
 from momlint.analysers.routed.requests import (
@@ -30,6 +30,9 @@ from momlint.base.phrasing import phrase
 from momlint.verdict import Credit, Property, SolverCheck, add_credit
 
 if TYPE_CHECKING:
+    import numpy as np
+    from numpy.typing import NDArray
+
     from momlint.analysers.routed.graph import GraphEngine
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import Deliveries
@@ -46,6 +49,8 @@ T = TypeVar("T")
 
 #: The default time limit per query, in seconds.
 QUESTION_SECONDS = 60.0
+#: The advice for a query that ran out of time.
+MORE_TIME = "increase `--timeout`"
 
 #: Solvers give better messages when their own timeouts expire, so our fallback timeout is longer by this factor.
 _GRACE = 1.5
@@ -71,6 +76,13 @@ class Ctl:
     """The engine that checks temporal specifications (`momlint.analysers.routed.specs`)."""
 
     name: str = "ctl"
+
+
+class UndecidedScope(NamedTuple):
+    """The `topics` that an undecided query concerns, or None for all. `advice` replaces the usual help."""
+
+    topics: Sequence[str] | None = None
+    advice: str | None = None
 
 
 class _PendingCheck(NamedTuple):
@@ -120,8 +132,8 @@ class QueryRunner:
     disagreements: list[Disagreement] = field(default_factory=list)
     spread: Distributor | None = None
     credits: dict[Property, Credit] = field(default_factory=dict)
-    #: The topics that each query with too many failures leaves undecided, by its subject.
-    too_many: dict[str, Sequence[str]] = field(default_factory=dict)
+    #: What the query with each subject leaves undecided if it gives up. By default, that is every topic.
+    scopes: dict[str, UndecidedScope] = field(default_factory=dict)
     _waiting: list[_PendingCheck] = field(default_factory=list)
     #: The delivery queries that both engines have proved.
     _arriving: list[tuple[Decide, Credit]] = field(default_factory=list)
@@ -133,8 +145,13 @@ class QueryRunner:
 
     def leave_too_many(self, subject: str, topics: Sequence[str]) -> None:
         """Record that some topics need more failures than can be checked. The other topics stay decided."""
-        self.undecided.append((subject, phrase("too-many-to-check")))
-        self.too_many[subject] = topics
+        scope = UndecidedScope(topics, phrase("tolerate-fewer-failures"))
+        self.leave_undecided(subject, phrase("too-many-to-check"), scope)
+
+    def leave_undecided(self, subject: str, reason: str, scope: UndecidedScope) -> None:
+        """Record a query that is undecided for some topics."""
+        self.undecided.append((subject, reason))
+        self.scopes[subject] = scope
 
     def adopt(self, request: Decide, answer: Deliveries) -> None:
         """Record a delivery query that workers have decided and cross-checked."""
@@ -165,14 +182,38 @@ class QueryRunner:
             return ()
         return self.decide(SinglePointsRequest(overlay, elements, asked, subject))
 
-    def smallest(self, request: SmallestCutRequest, passed: float = 0.0) -> Smallest | None:
-        """Return the smallest tolerated failure that disconnects a pair, or None if none exists or it is undecided.
+    def smallest(self, request: SmallestCutRequest, passed: float = 0.0) -> CutAnswer:
+        """Return the smallest tolerated failure that disconnects a pair. The caller records an undecided search.
 
         With ``auto``, the SMT engine takes over searches that are too large for the graph engine. `passed` is the
         number of seconds that earlier searches for this query have used.
         """
-        answer = self.decide(request, passed)
-        return answer if isinstance(answer, Smallest) else None
+        return self.decide(request, passed, is_final=False)
+
+    def smallest_by_topic(
+        self, request: SmallestCutRequest, topics: Sequence[NDArray[np.int64]], whole: QueryUndecided
+    ) -> list[CutAnswer]:
+        """Repeat a search for each topic alone, after it gave up with `whole`. `topics` holds positions of pairs.
+
+        Each engine has one more time limit. With ``auto``, the SMT engine takes the topics that the graph engine
+        leaves, and cross-checks none.
+        """
+        limit = self.timeout or QUESTION_SECONDS
+        answers: list[CutAnswer] = [whole] * len(topics)
+        engines: list[FailureEngine] = [] if self.engine == "smt" else [self._graph()]
+        engines += [self._smt(limit)] if self.engine in ("auto", "smt") else []
+        for engine in engines:
+            waiting = [index for index, answer in enumerate(answers) if isinstance(answer, QueryUndecided)]
+            # The smallest topics come first, so that a large one cannot use up their time.
+            waiting.sort(key=lambda index: len(topics[index]))
+            arguments = engine.for_part(), request, [topics[index] for index in waiting], limit
+            found = None if self.spread is None else self.spread.smallest_by_topic(*arguments)
+            for index, answer in zip(waiting, found or search_each(*arguments), strict=True):
+                answers[index] = answer
+            if not all(isinstance(answers[index], QueryUndecided) for index in waiting):
+                self.engines_used.add(engine.name)
+                self._credit_alone(request, engine.name)
+        return answers
 
     def specification(
         self, overlay: Overlay, names: SpecVocabulary, spec: Spec, subject: str, moves: Moves | None = None
@@ -186,11 +227,11 @@ class QueryRunner:
             self.false_specifications += isinstance(result, SpecFalse)
         return result
 
-    def decide(self, request: EngineRequest[Answer], passed: float = 0.0) -> Answer:
+    def decide(self, request: EngineRequest[Answer], passed: float = 0.0, *, is_final: bool = True) -> Answer:
         """Choose an engine, run the request locally or on workers, and record the outcome.
 
         With ``auto``, a complete answer from the graph engine is queued for `settle`.
-        `passed` is the number of seconds already used.
+        `passed` is the number of seconds already used. Without `is_final`, the caller records an undecided request.
         """
         limit, began = self.timeout or QUESTION_SECONDS, cpu_seconds()
         seconds = max(limit - passed, 0)
@@ -224,14 +265,19 @@ class QueryRunner:
                 self.engines_used.add(engine.name)
                 answer = in_time(engine.name, remaining, partial(request.decided_by, engine))
         if isinstance(answer, QueryUndecided):
-            self.undecided.append((request.subject, answer.reason))
-            add_credit(self.credits, request.properties, Credit((engine.name,)))
+            if is_final:
+                self.undecided.append((request.subject, answer.reason))
+                add_credit(self.credits, request.properties, Credit((engine.name,)))
             return request.unanswered(answer)
-        solver = SolverCheck.SEARCH if engine.name.startswith("smt") else SolverCheck.NONE
-        add_credit(self.credits, request.properties, Credit((engine.name,), solver))
+        self._credit_alone(request, engine.name)
+        return answer
+
+    def _credit_alone(self, request: EngineRequest[Any], engine: str) -> None:
+        """Record that only one engine has answered a request."""
+        solver = SolverCheck.SEARCH if engine.startswith("smt") else SolverCheck.NONE
+        add_credit(self.credits, request.properties, Credit((engine,), solver))
         if self.engine == "auto":
             self.unconfirmed.append(request.subject)
-        return answer
 
     def settle(self) -> None:
         """Run the queued cross-checks. They share one time limit, and the original answer stands if it expires.
@@ -299,6 +345,14 @@ class QueryRunner:
         solver = SolverCheck.WITNESS if engine.has_used_witness else SolverCheck.SEARCH
         return _SecondAnswer(request.difference(answer, second), Credit((engine.name,), solver))
 
+    def witness_solver(self) -> SmtEngine | None:
+        """Return an engine for the witness of the budgets, or None if `settle` will not ask for one."""
+        from momlint.solving.choose import has_integers
+
+        if self.engine == "auto" or (self.engine == "smt" and not has_integers(self.solver)):
+            return self._smt(self.timeout or QUESTION_SECONDS).for_part()
+        return None
+
     def _engine(self, decider: Decider) -> NamedEngine:
         if decider == "graph":
             return self._graph()
@@ -309,7 +363,7 @@ class QueryRunner:
     def _graph(self) -> GraphEngine:
         from momlint.analysers.routed.graph import GraphEngine
 
-        return GraphEngine()
+        return GraphEngine(self.spread)
 
     def _smv(self) -> SmvEngine:
         from momlint.analysers.routed.smv.engine import SmvEngine
@@ -326,8 +380,22 @@ class QueryRunner:
         from momlint.analysers.routed.smt.witnessed import WitnessedEngine
 
         # The default resource limit gives the same result on all but very slow machines.
-        options = seconds, DEFAULT_RLIMIT if self.timeout is None else rlimit_of(self.timeout), self.solver
+        rlimit = DEFAULT_RLIMIT if self.timeout is None else rlimit_of(self.timeout)
+        options = seconds, rlimit, self.solver, self.spread
         return SmtEngine(*options) if witnesses is None else WitnessedEngine(witnesses, *options)
+
+
+def search_each(
+    engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], limit: float
+) -> list[CutAnswer]:
+    """Run a search for the pairs of each topic. They share `limit` seconds, and each gets half of what is left."""
+    deadline = cpu_seconds() + limit
+    answers: list[CutAnswer] = []
+    for number, pairs in enumerate(topics, 1):
+        seconds = max(deadline - cpu_seconds(), 0) / (2 if number < len(topics) else 1)
+        arguments = search.overlay_of(pairs), search.elements, search.promise, search.at_least
+        answers.append(in_time(engine.name, seconds, partial(engine.for_part(seconds).smallest, *arguments), limit))
+    return answers
 
 
 def in_time(

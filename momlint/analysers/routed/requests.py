@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypeVar
 import numpy as np
 
 from momlint.analysers.interface import EngineChoice
-from momlint.analysers.routed.questions.failures import Smallest, Survey, Tolerated
+from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, Smallest, Survey
 from momlint.analysers.routed.questions.question import (
     Kind,
     QueryProved,
@@ -31,8 +31,8 @@ from momlint.verdict import Property
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.longest import LongestPaths
     from momlint.analysers.routed.budgets.model import Budget
+    from momlint.analysers.routed.budgets.paths import LongestPaths
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from momlint.analysers.temporal.formula import Formula
     from momlint.analysers.temporal.result import SpecResult
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
-    from momlint.topology.resolved import Spec, Tolerate
+    from momlint.topology.resolved import Spec
 
 #: The name of an engine. Specifications always use ``ctl``.
 Decider: TypeAlias = Literal["graph", "smt", "nusmv", "ctl"]
@@ -211,30 +211,22 @@ class SinglePointsRequest(EngineRequest[Survey]):
 
 
 @dataclass(frozen=True, slots=True)
-class SmallestCutRequest(EngineRequest[Smallest | Tolerated | QueryUndecided]):
+class SmallestCutRequest(CutSearch, EngineRequest[CutAnswer]):
     """A request for the smallest tolerated failure that disconnects a required broker pair.
 
-    Failures of fewer than `at_least` elements are known to be safe.
+    Failures of fewer than `at_least` elements are known to be safe. Each engine distributes its own search.
     """
 
-    overlay: Overlay
-    elements: Elements
-    promise: Tolerate
-    at_least: int
     subject: str
     falls_to_smt: bool = True
 
-    def decided_by(
-        self, engine: Any, guess: Smallest | Tolerated | QueryUndecided | None = None
-    ) -> Smallest | Tolerated | QueryUndecided:
+    def decided_by(self, engine: Any, guess: CutAnswer | None = None) -> CutAnswer:
         """Find the smallest disconnecting failure with `engine`."""
         guess_argument = (guess.failed,) if isinstance(guess, Smallest) else ()
-        result: Smallest | Tolerated | QueryUndecided = engine.smallest(
-            self.overlay, self.elements, self.promise, self.at_least, *guess_argument
-        )
+        result: CutAnswer = engine.smallest(self.overlay, self.elements, self.promise, self.at_least, *guess_argument)
         return result
 
-    def unanswered(self, undecided: QueryUndecided) -> Smallest | Tolerated | QueryUndecided:
+    def unanswered(self, undecided: QueryUndecided) -> CutAnswer:
         """Return the undecided result unchanged."""
         return undecided
 

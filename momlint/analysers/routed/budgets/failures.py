@@ -11,8 +11,8 @@ An *element* is a link, broker or shared-risk group (see `Elements`).
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from itertools import product
+from collections.abc import Callable, Collection, Iterator, Sequence
+from itertools import chain, product, starmap
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.analysers.routed.budgets.longest import Towards
@@ -25,7 +25,13 @@ if TYPE_CHECKING:
     from momlint.topology.resolved import Tolerate, Topic
 
 #: The sorted elements that fail together.
-_Failure: TypeAlias = tuple[int, ...]
+Failure: TypeAlias = tuple[int, ...]
+#: The home brokers of a publisher and a subscriber.
+Route: TypeAlias = tuple[int, int]
+#: Runs `route_failures` in parts, or returns None if the search is too small.
+RouteSearch: TypeAlias = (
+    "Callable[[BudgetModel, Tolerate, Sequence[Route], int], dict[Route, Collection[Failure]] | None]"
+)
 #: The place of a failure in the order of `Elements.failures`: its size, its split, and its elements.
 _Rank: TypeAlias = tuple[int, int, tuple[int, ...]]
 
@@ -37,7 +43,9 @@ class SelectedFailures(NamedTuple):
     incomplete: list[str]
 
 
-def select_failures(model: BudgetModel, tolerate: Tolerate, topics: Sequence[Topic], most: int) -> SelectedFailures:
+def select_failures(
+    model: BudgetModel, tolerate: Tolerate, topics: Sequence[Topic], most: int, on_workers: RouteSearch | None = None
+) -> SelectedFailures:
     """Return at most `most` failures for the routes of `topics`. They include the state in which nothing fails."""
     topology = model.topology
     sizes = len(topology.links), len(topology.brokers)
@@ -46,7 +54,11 @@ def select_failures(model: BudgetModel, tolerate: Tolerate, topics: Sequence[Top
         # Nearly every failure lies on some route, so a search would save nothing.
         return SelectedFailures(list(tolerated(*sizes, tolerate, groups_of(topology))), [])
     search = _Search(model, tolerate)
-    selected: set[_Failure] = {()}
+    if on_workers is not None:
+        distinct = {route for topic in topics for route in product(topic.publishers, topic.subscribers)}
+        by_subscriber = sorted(distinct, key=lambda route: route[::-1])
+        search.of_finished_route |= on_workers(model, tolerate, by_subscriber, most) or {}
+    selected: set[Failure] = {()}
     incomplete = []
     for topic in topics:
         added = set()
@@ -59,6 +71,19 @@ def select_failures(model: BudgetModel, tolerate: Tolerate, topics: Sequence[Top
         else:
             selected |= added
     return SelectedFailures(search.in_order(selected), incomplete)
+
+
+def route_failures(
+    model: BudgetModel, tolerate: Tolerate, routes: Sequence[Route], most: int
+) -> dict[Route, Collection[Failure]]:
+    """Search some routes in advance for `select_failures`, until they have more than `most` failures together."""
+    search = _Search(model, tolerate)
+    selected: set[Failure] = set()
+    for failure in chain.from_iterable(starmap(search.of_route, routes)):
+        selected.add(failure)
+        if len(selected) > most:
+            break
+    return search.of_finished_route
 
 
 class _Search:
@@ -79,18 +104,19 @@ class _Search:
             for broker in brokers:
                 self._stopping_broker[broker].append(element)
         self._splits: dict[int, list[list[tuple[int, frozenset[int]]]]] = {}
-        self._ranks: dict[_Failure, _Rank | None] = {}
+        self._ranks: dict[Failure, _Rank | None] = {}
         self._towards: dict[int, Towards] = {}
-        self._of_finished_route: dict[tuple[int, int], set[_Failure]] = {}
+        self.of_finished_route: dict[Route, Collection[Failure]] = {}
 
-    def of_topic(self, topic: Topic) -> Iterator[_Failure]:
+    def of_topic(self, topic: Topic) -> Iterator[Failure]:
         """Yield the failures that can change the routes of a topic, perhaps several times."""
         for route in product(topic.publishers, topic.subscribers):
-            yield from self._of_finished_route.get(route) or self._of_route(*route)
+            yield from self.of_finished_route.get(route) or self.of_route(*route)
 
-    def _of_route(self, publisher: int, subscriber: int) -> Iterator[_Failure]:
-        found: set[_Failure] = {()}
-        waiting: list[_Failure] = [()]
+    def of_route(self, publisher: int, subscriber: int) -> Iterator[Failure]:
+        """Yield the failures that can change a route, and then remember them."""
+        found: set[Failure] = {()}
+        waiting: list[Failure] = [()]
         while waiting:
             failure = waiting.pop()
             yield failure
@@ -101,9 +127,9 @@ class _Search:
                 if larger not in found and self._rank(larger) is not None:
                     found.add(larger)
                     waiting.append(larger)
-        self._of_finished_route[publisher, subscriber] = found
+        self.of_finished_route[publisher, subscriber] = found
 
-    def _on_paths(self, publisher: int, subscriber: int, failure: _Failure) -> set[int]:
+    def _on_paths(self, publisher: int, subscriber: int, failure: Failure) -> set[int]:
         """Return the elements that can stop a shortest path of a route after a failure, or move one of its ends."""
         links, brokers = self._elements.kills(failure)
         takeover = self._model.topology.takeover
@@ -122,7 +148,7 @@ class _Search:
             elements.update(self._stopping_broker[broker])
         return elements
 
-    def _rank(self, failure: _Failure) -> _Rank | None:
+    def _rank(self, failure: Failure) -> _Rank | None:
         """Return the place of a failure among the tolerated ones, or None if it is not tolerated."""
         if failure not in self._ranks:
             self._ranks[failure] = None
@@ -142,7 +168,7 @@ class _Search:
                 self._splits[size].append([(draw.number, frozenset(draw.pool)) for draw in split if draw.number])
         return self._splits[size]
 
-    def in_order(self, failures: set[_Failure]) -> list[FailedElements]:
+    def in_order(self, failures: set[Failure]) -> list[FailedElements]:
         """Return the distinct sets of links and brokers that some tolerated failures take down."""
         ordered: dict[FailedElements, None] = {}
         for _, _, failure in sorted(filter(None, map(self._rank, failures))):

@@ -11,10 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass, field
-from functools import cached_property
 from graphlib import CycleError
 from itertools import chain
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
@@ -25,6 +24,9 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
+
+#: A line of ``path_lengths.smt2.j2``. The first number must cover the sum of the other two.
+BoundRow: TypeAlias = tuple[int, int, int]
 
 
 class LongPath(NamedTuple):
@@ -122,6 +124,7 @@ class Branches:
     def __init__(self, parts: list[tuple[int, Choices]]) -> None:
         self.parts = sorted(parts, key=lambda part: part[0])
         self._longest: dict[Measure, tuple[int, int, tuple[Arc, ...]] | None] = {}
+        self._bounds: dict[Measure, int | None] = {}
 
     def longest(self, measure: Measure) -> tuple[int, int, tuple[Arc, ...]] | None:
         """Return the length, the first colour and the arcs of the longest path, or None if no path arrives."""
@@ -133,18 +136,35 @@ class Branches:
             self._longest[measure] = max(paths, key=lambda path: path[0], default=None)
         return self._longest[measure]
 
+    def bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
+        """Return the witness's bound on the paths, or None if none arrives. The first call adds their steps to `rows`.
+
+        Raises `CycleError` if a loop leaves a path without any bound.
+        """
+        if measure not in self._bounds:
+            bounds = []
+            for _, choices in self.parts:
+                bound = choices.remaining(measure)
+                for broker, arcs in choices.steps.items():
+                    # A broker without a bound counts as 0, so the solver refuses it if it leads to a broker with one.
+                    own = bound.get(broker, 0)
+                    rows.update((own, arc.length(measure), bound[arc.head]) for arc in arcs if arc.head in bound)
+                if choices.source in bound:
+                    bounds.append(bound[choices.source])
+            self._bounds[measure] = max(bounds, default=None)
+        return self._bounds[measure]
+
 
 class RouteCase(NamedTuple):
     """A budgeted route from the broker `source`, in the colours that give it one `limit`."""
 
-    budget: Budget
     limit: int
     home: tuple[int, int]
     source: int
     branches: Branches
 
 
-class LongestPaths:
+class PathSearch:
     """The search over the given `colours` of an overlay. It skips the routes of the `omitted` twins."""
 
     def __init__(self, model: BudgetModel, overlay: Overlay, colours: NDArray[np.int32], omitted: Set[int]) -> None:
@@ -156,50 +176,17 @@ class LongestPaths:
         self._with_failure = _mask(np.logical_or(overlay.failed_link.any(axis=1), overlay.failed_broker.any(axis=1)))
         self._failing_link = _masks(overlay.failed_link)
         self._failing_broker = _masks(overlay.failed_broker)
-        #: The branches by source, destination and colours. Topics share routes, and the witness reads them again.
-        self._known: dict[tuple[int, int, int], Branches] = {}
+        self._towards: Towards | None = None
+        #: The branches towards that destination, by source and colours. Topics share routes.
+        self._known: dict[tuple[int, int], Branches] = {}
 
-    @cached_property
-    def worst(self) -> dict[Budget, LongPath]:
-        """Return the path with the least room for each budget that ties can affect."""
-        return self._searched[0]
-
-    @property
-    def slowest(self) -> int:
-        """Return the highest latency of those budgets' paths."""
-        return self._searched[1]
-
-    @cached_property
-    def _searched(self) -> tuple[dict[Budget, LongPath], int]:
-        measures = {
-            measure for measure in {budget.measure for budget in self.model.budgets} if self.model.may_tie(measure)
-        }
-        worst: dict[Budget, LongPath] = {}
-        slowest = 0
-        for budget, limit, home, source, branches in self.cases(measures):
-            longest = branches.longest(budget.measure)
-            if longest is None:
-                continue
-            length, colour, arcs = longest
-            length += self.model.start(budget.measure, source)
-            if budget.measure == "latency":
-                slowest = max(slowest, length)
-            known = worst.get(budget)
-            if known is None or (limit - length, colour) < (known.limit - known.length, known.colour):
-                worst[budget] = LongPath(length, limit, colour, home, source, arcs)
-        return worst, slowest
-
-    def cases(self, measures: set[Measure]) -> Iterator[RouteCase]:
-        """Yield cases that cover every route with a budget of these measures, in every colour."""
-        for dest, served in self.model.by_destination.items():
-            if dest in self._omitted:
-                continue
-            towards = Towards(self.model, dest)
-            for budget, subscriber in served:
-                if budget.measure in measures:
-                    for publisher in self.model.servers(budget, "publishers"):
-                        if publisher.broker not in self._omitted:
-                            yield from self._cases_of_route(towards, budget, publisher, subscriber)
+    def cases(self, budget: Budget, subscriber: Server) -> Iterator[RouteCase]:
+        """Yield cases that cover a budget's routes to a subscriber in every colour. Ask in the order of the brokers."""
+        if self._towards is None or self._towards.dest != subscriber.broker:
+            self._known, self._towards = {}, Towards(self.model, subscriber.broker)
+        for publisher in self.model.servers(budget, "publishers"):
+            if publisher.broker not in self._omitted:
+                yield from self._cases_of_route(self._towards, budget, publisher, subscriber)
 
     def _cases_of_route(
         self, towards: Towards, budget: Budget, publisher: Server, subscriber: Server
@@ -209,10 +196,10 @@ class LongestPaths:
             part = colours & (self._with_failure if has_failure else ~self._with_failure)
             if limit is not None and part:
                 source = publisher.broker
-                key = source, subscriber.broker, part
+                key = source, part
                 if key not in self._known:
                     self._known[key] = Branches(list(self._branches(towards, source, part, has_failure=has_failure)))
-                yield RouteCase(budget, limit, (publisher.home, subscriber.home), source, self._known[key])
+                yield RouteCase(limit, (publisher.home, subscriber.home), source, self._known[key])
 
     def _serving(self, server: Server) -> int:
         """Return the colours in which a broker serves the clients of its `home`."""
@@ -252,7 +239,7 @@ class Towards:
 
     def __init__(self, model: BudgetModel, dest: int) -> None:
         self._model = model
-        self._dest = dest
+        self.dest = dest
         self._takes_shortest_paths = not model.leaves_shortest_paths(dest)
         self._first_arcs: dict[tuple[int, Failed], list[Arc]] = {}
         self._distances: dict[Failed, dict[int, int]] = {}
@@ -264,9 +251,9 @@ class Towards:
         model = self._model
         uses_tables = not (model.replaces_tables and has_failure)
         computes = model.computes_routes and (has_failure or not model.replaces_tables)
-        static = model.static_routes.get(self._dest, {}) if uses_tables else {}
+        static = model.static_routes.get(self.dest, {}) if uses_tables else {}
         known_failed = failed if model.topology.heals else NOTHING_FAILED
-        choices = Choices(source, self._dest, {self._dest: []})
+        choices = Choices(source, self.dest, {self.dest: []})
         computing, waiting = [], [source]
         while waiting:
             broker = waiting.pop()
@@ -293,7 +280,7 @@ class Towards:
 
     def _shortest_choices(self, source: int, failed: Failed) -> Choices:
         """Like `choices`, but faster, if the message always takes a shortest working path."""
-        steps: dict[int, list[Arc]] = {self._dest: []}
+        steps: dict[int, list[Arc]] = {self.dest: []}
         arcs: list[Arc] = []
         waiting = [source]
         while waiting:
@@ -304,17 +291,17 @@ class Towards:
                     arcs.append(arc)
                     waiting.append(arc.head)
         path = tuple(arcs) if len(arcs) == len(steps) - 1 else None
-        return Choices(source, self._dest, steps, {arc.link for arc in arcs}, {arc.head for arc in arcs}, path)
+        return Choices(source, self.dest, steps, {arc.link for arc in arcs}, {arc.head for arc in arcs}, path)
 
     def by_recovery_tables(self, source: int, colour: int) -> Choices:
         """Follow a message through the recovery tables of a colour."""
         overlay = self._model.overlay
         links, brokers = np.flatnonzero(overlay.failed_link[colour]), np.flatnonzero(overlay.failed_broker[colour])
         failed = Failed(frozenset(links.tolist()), frozenset(brokers.tolist()))
-        choices = Choices(source, self._dest, {self._dest: []})
+        choices = Choices(source, self.dest, {self.dest: []})
         broker = source
         while broker not in choices.steps:
-            next_hop, _ = entry(overlay, colour, self._dest, broker)
+            next_hop, _ = entry(overlay, colour, self.dest, broker)
             choices.steps[broker] = self._taken(broker, [next_hop], failed)
             if choices.steps[broker]:
                 broker = next_hop
@@ -330,7 +317,7 @@ class Towards:
         taken: list[Arc] = []
         for next_hop in next_hops:
             working = [arc for arc in self._model.hops[broker].get(next_hop, ()) if not failed.stops(arc)]
-            if working and (next_hop == self._dest or not self._model.is_stub[next_hop]):
+            if working and (next_hop == self.dest or not self._model.is_stub[next_hop]):
                 least = min(arc.cost for arc in working)
                 taken += (arc for arc in working if arc.cost == least)
         return taken
@@ -344,7 +331,7 @@ class Towards:
 
     def _find_shortest_arcs(self, broker: int, failed: Failed) -> list[Arc]:
         if NOTHING_FAILED not in self._distances:
-            self._distances[NOTHING_FAILED] = self._model.distances(self._dest)
+            self._distances[NOTHING_FAILED] = self._model.distances(self.dest)
         if failed not in self._distances:
             self._distances[failed] = self._model.distances_after(failed, self._distances[NOTHING_FAILED])
         distance = self._distances[failed]
@@ -361,7 +348,7 @@ class Towards:
 
     def _all_shortest_arcs(self, sources: Sequence[int], failed: Failed) -> list[Arc]:
         arcs: list[Arc] = []
-        visited, waiting = {self._dest}, list(sources)
+        visited, waiting = {self.dest}, list(sources)
         while waiting:
             broker = waiting.pop()
             if broker not in visited:

@@ -48,6 +48,13 @@ class Budget(NamedTuple):
     failure: int | None
 
 
+class BudgetQuery(NamedTuple):
+    """A solver's script: for the paths of some `budgets` towards `dest`, or for their distances if `dest` is None."""
+
+    budgets: Collection[Budget]
+    dest: int | None = None
+
+
 class Server(NamedTuple):
     """A broker that serves the clients of `home` if it is up and all brokers in `after` are down."""
 

@@ -18,11 +18,13 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.diagnosis.topic_cuts import TopicCuts
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
+from momlint.analysers.routed.questions.failures import Smallest
+from momlint.analysers.routed.questions.question import QueryUndecided, Refuted, RoutingQuery
 from momlint.analysers.routed.requests import SmallestCutRequest
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
@@ -80,6 +82,7 @@ def _single_failures(context: CheckContext, tolerate: Tolerate) -> Iterator[Draf
 
 def _combined_failures(context: CheckContext, tolerate: Tolerate) -> Iterator[Draft]:
     """Report the smallest combination of failures that disconnects further pairs, and count the other ones."""
+    undecided = len(context.ask.undecided)
     combinations = disconnecting_combinations(context, tolerate)
     if not combinations:
         return
@@ -91,7 +94,13 @@ def _combined_failures(context: CheckContext, tolerate: Tolerate) -> Iterator[Dr
     witness, _ = cutting.shown(combinations[0], cutting.pairs(combinations[0]) & ~reported)
     _, affected = cutting.shown(combinations[0], cut)
     yield _disconnection_finding(
-        context, tolerate, failed=combinations[0], witness=witness, affected=affected, more=len(combinations) - 1
+        context,
+        tolerate,
+        failed=combinations[0],
+        witness=witness,
+        affected=affected,
+        more=len(combinations) - 1,
+        is_smallest=len(context.ask.undecided) == undecided,
     )
 
 
@@ -108,8 +117,8 @@ def _cut_by_single_failures(context: CheckContext, tolerate: Tolerate) -> NDArra
 def disconnecting_combinations(context: CheckContext, promise: Tolerate) -> list[tuple[int, ...]]:
     """Return the smallest failure combinations that disconnect topics which survive every single failure.
 
-    Each combination affects topics that the earlier ones do not. All searches share one time limit. If it expires, the
-    remaining topics are recorded as undecided.
+    Each combination affects topics that the earlier ones do not. All searches share one time limit. If one gives up,
+    each remaining topic gets its own search, and only the topics whose own search gives up are undecided.
     """
     cutting = context.cutting
     if cutting.elements.largest(promise) < 2:
@@ -122,13 +131,17 @@ def disconnecting_combinations(context: CheckContext, promise: Tolerate) -> list
     cut = np.zeros(len(all_pairs), np.bool_)
     subject = phrase("whether-tolerates", failures=describe_tolerance(promise))
     at_least, began = 2, cpu_seconds()
+    by_topic: TopicCuts | None = None
     while remaining.any():
-        asked = replace(overlay, pair_source=overlay.pair_source[remaining], pair_dest=overlay.pair_dest[remaining])
-        smallest_cut = context.ask.smallest(
-            SmallestCutRequest(asked, cutting.elements, promise, at_least, subject),
-            cpu_seconds() - began,
-        )
-        if smallest_cut is None:
+        if by_topic is None:
+            asked = replace(overlay, pair_source=overlay.pair_source[remaining], pair_dest=overlay.pair_dest[remaining])
+            request = SmallestCutRequest(asked, cutting.elements, promise, at_least, subject)
+            smallest_cut = context.ask.smallest(request, cpu_seconds() - began)
+            if isinstance(smallest_cut, QueryUndecided):
+                by_topic = TopicCuts(context, request, smallest_cut, all_pairs[reported | cut])
+        if by_topic is not None:
+            smallest_cut = by_topic.smallest()
+        if not isinstance(smallest_cut, Smallest):
             break
         combinations.append(smallest_cut.failed)
         # The next search covers a subset of these pairs, so its result cannot be smaller.
@@ -139,8 +152,12 @@ def disconnecting_combinations(context: CheckContext, promise: Tolerate) -> list
             raise ReplayError(phrase("failures-not-replayed", failed=cutting.words(smallest_cut.failed)))
         cut |= new
         remaining &= ~cut & pairs_of_unreported_topics(context, all_pairs, reported | cut)
+        if by_topic is not None:
+            by_topic.remove(all_pairs[new])
         if not context.topology.topics:
             break
+    if by_topic is not None:
+        by_topic.record_undecided()
     return combinations
 
 
@@ -166,15 +183,20 @@ def _disconnection_finding(
     witness: Witness,
     affected: Affected,
     more: int = 0,
+    *,
+    is_smallest: bool = True,
 ) -> Draft:
-    """Build the finding for failures that disconnect a pair. `more` counts the further combinations that do so."""
+    """Build the finding for failures that disconnect a pair. `more` counts the further combinations that do so.
+
+    `is_smallest` is false if a smaller combination might disconnect an undecided topic.
+    """
     cutting = context.cutting
     if len(failed) == 1:
         condition = phrase("if-fails", failed=cutting.words(failed))
         label = "required here"
     else:
         condition = phrase("if-fail-together", failed=cutting.words(failed))
-        label = "no smaller set of failures violates this requirement"
+        label = "no smaller set of failures violates this requirement" if is_smallest else "required here"
         if more:
             label += f"; {counted(more, 'more combination disconnects', 'more combinations disconnect')} other topics"
     return Draft(

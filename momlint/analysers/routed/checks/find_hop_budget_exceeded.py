@@ -18,6 +18,7 @@ from momlint.analysers.routed.overlay.following import measure, walk
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.ragged import distinct, without
 from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.analysers.routed.query_runner import UndecidedScope
 from momlint.analysers.routed.questions.question import RoutingQuery
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, counted, phrase
@@ -134,7 +135,10 @@ def _without_failover(
         return _NONE  # a delivered message takes fewer than n hops
     source, dest = context.overlay.keys.split_pair(pairs)
     question = RoutingQuery("arrive-within", source.astype(np.int32), dest.astype(np.int32), context.all_colours, bound)
-    failing = context.refuted(question, f"whether topics arrive within {counted(bound, 'hop')}")
+    subject = f"whether topics arrive within {counted(bound, 'hop')}"
+    topics = [topic.name for topic in context.topology.topics if topic.max_hops == bound]
+    context.ask.scopes[subject] = UndecidedScope(topics)
+    failing = context.refuted(question, subject)
     failing = without(failing, lost)
     colour, dest, source = context.overlay.keys.split(failing)
     return _longer(context, bound, colour, (source, dest), (source, dest))

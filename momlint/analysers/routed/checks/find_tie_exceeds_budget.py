@@ -27,8 +27,9 @@ def find(context: CheckContext) -> Iterator[Draft]:
     paths = context.longest_paths
     if paths is None:
         return
+    context.leave_budgets_undecided(paths.found.unfinished)
     context = context.budgeted
-    for budget, longest in sorted(paths.worst.items(), key=lambda item: item[0][:2]):
+    for budget, longest in sorted(paths.found.worst.items(), key=lambda item: item[0][:2]):
         if longest.length <= longest.limit or not longest.arcs:
             continue
         taken = walk(context.overlay, longest.colour, longest.source, longest.arcs[-1].head)

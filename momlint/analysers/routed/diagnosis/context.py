@@ -6,19 +6,20 @@ table analysis.
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Mapping, Set
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
+from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, UndecidedScope
 from momlint.base.phrasing import listed, phrase
 
 if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.longest import LongestPaths
-    from momlint.analysers.routed.budgets.model import BudgetModel
+    from momlint.analysers.routed.budgets.model import BudgetModel, Measure
+    from momlint.analysers.routed.budgets.paths import LongestPaths
     from momlint.analysers.routed.budgets.twins import Twins
     from momlint.analysers.routed.diagnosis.causes import Causes
     from momlint.analysers.routed.diagnosis.exemptions import RoutedExemptions
@@ -59,7 +60,8 @@ class CheckContext(EngineResults):
             return self
         from momlint.analysers.routed.diagnosis.budget_scope import budget_scope
 
-        scope = budget_scope(self._budget_model, self.twins)
+        scope = budget_scope(self._budget_model, self.twins, self.ask.spread)
+        self.leave_budgets_undecided(scope.unfinished)
         if scope.incomplete:
             self.ask.leave_too_many(
                 phrase("whether-budgets-survive", topics=listed(scope.incomplete)), scope.incomplete
@@ -67,6 +69,22 @@ class CheckContext(EngineResults):
         context = CheckContext(scope.topology, scope.overlay, self.ask)
         context.twins = self.twins
         return context
+
+    def leave_budgets_undecided(self, reasons: Mapping[int, str]) -> None:
+        """Record that the search of some budgets did not finish. `reasons` is keyed by the index of the topic."""
+        if reasons:
+            names = [self.topology.topics[topic].name for topic in sorted(reasons)]
+            subject = phrase("whether-named-budgets-hold", topics=listed(names))
+            self.ask.leave_undecided(subject, reasons[min(reasons)], UndecidedScope(names, MORE_TIME))
+
+    def budget_topics(self, *measures: Measure) -> list[str]:
+        """Return the names of the topics that have a budget for one of the measures."""
+        names = []
+        for topic in self.topology.topics:
+            has_budget = {"latency": topic.has_latency_budget, "hops": topic.max_hops is not None}
+            if any(has_budget[measure] for measure in measures):
+                names.append(topic.name)
+        return names
 
     def count_pairs(self, pairs: NDArray[np.int64]) -> int:
         """Return the number of broker pairs that some distinct pairs of one topic stand for."""
@@ -115,6 +133,7 @@ class CheckContext(EngineResults):
             return None
         from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
 
+        self.ask.scopes[phrase("how-long-messages-take")] = UndecidedScope(self.budget_topics("latency"))
         latencies = BudgetedLatencies(self.budgeted)
         return latencies if latencies.pairs.size else None
 
@@ -125,11 +144,20 @@ class CheckContext(EngineResults):
             return None
         if not self._has_budgets:
             return None
-        from momlint.analysers.routed.budgets.longest import LongestPaths
+        from momlint.analysers.routed.budgets.paths import LongestPaths
 
         budgeted = self.budgeted
         omitted = set() if self.twins is None else self.twins.omitted
-        return LongestPaths(self._budget_model, budgeted.overlay, budgeted.all_colours, omitted)
+        ask = self.ask
+        return LongestPaths(
+            self._budget_model,
+            budgeted.overlay,
+            budgeted.all_colours,
+            omitted,
+            seconds=ask.timeout or QUESTION_SECONDS,
+            solver=ask.witness_solver(),
+            on_workers=None if ask.spread is None else ask.spread.longest_paths,
+        )
 
     @cached_property
     def recovery(self) -> RecoveryFacts | None:

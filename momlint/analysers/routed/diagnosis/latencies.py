@@ -31,8 +31,8 @@ class BudgetedLatencies:
 
     @cached_property
     def timings(self) -> Timings:
-        """Return the hops and latencies of `pairs`."""
-        return timed(self._context, self.pairs)
+        """Return the hops and latencies of `pairs`, in normal operation and in their slowest colours."""
+        return timed(self._context, self.pairs, slowest_only=True)
 
     @cached_property
     def worst(self) -> WorstLatencies:
@@ -66,7 +66,8 @@ class BudgetedLatencies:
             return set()
         overlay = self._context.overlay
         marked = replace(overlay, arc_latency=np.array(is_marked, np.float64)[overlay.arc_link])
-        return self._topics_of(_takes_time(_worst(timed(self._context, self.pairs, marked, with_brokers=False))))
+        timings = timed(self._context, self.pairs, marked, with_brokers=False, slowest_only=True)
+        return self._topics_of(_takes_time(_worst(timings)))
 
     def _topics_of(self, is_selected: NDArray[np.bool_]) -> set[int]:
         return set(self.wanted.topic[is_selected[self.pair_of]].tolist())

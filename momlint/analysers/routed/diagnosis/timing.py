@@ -59,12 +59,17 @@ def subscriptions(context: EngineResults, topics: NDArray[np.bool_]) -> TopicPai
 
 
 def timed(
-    context: EngineResults, pairs: NDArray[np.int64], overlay: Overlay | None = None, *, with_brokers: bool = True
+    context: EngineResults,
+    pairs: NDArray[np.int64],
+    overlay: Overlay | None = None,
+    *,
+    with_brokers: bool = True,
+    slowest_only: bool = False,
 ) -> Timings:
     """Return the hop counts and latencies of the distinct `pairs` (``source * n + dest``), allowing for failover.
 
     Nothing is delivered in a colour whose failures are unknown. Pass `overlay` to use only the first colours of the
-    context. Without `with_brokers`, only links take time.
+    context. Without `with_brokers`, only links take time. For `slowest_only`, see `Timings.slowest_only`.
     """
     overlay_used = context.overlay if overlay is None else overlay
     unknown = without(np.arange(overlay_used.colours), context.all_colours.astype(np.int64))
@@ -73,14 +78,13 @@ def timed(
     takeover = context.topology.takeover
     if context.ask.spread is not None:
         parts = context.ask.spread.timings(
-            overlay=overlay_used, processing=processing, sources=source, dests=dest, takeover=takeover, unknown=unknown
+            overlay_used, processing, source, dest, takeover, unknown, slowest_only=slowest_only
         )
         if parts is not None:
             context.ask.undecided += [(phrase("how-long-messages-take"), reason) for reason in parts.undecided]
             return parts.answer
-    return timings(
-        overlay=overlay_used, processing=processing, sources=source, dests=dest, takeover=takeover, unknown=unknown
-    )
+    measured = timings(overlay_used, processing, source, dest, takeover, unknown)
+    return measured.slowest_only(overlay_used) if slowest_only else measured
 
 
 class Split(NamedTuple):

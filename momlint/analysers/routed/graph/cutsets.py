@@ -7,12 +7,17 @@ tested individually.
 *Multiple failures.* A disconnecting failure must hit a link or inner broker of any tree that connects the required
 brokers. The search fails each element of one such tree and recurses. It finds the last failure (or the last two links,
 if links are two-way) for all candidates at once. Of the smallest sets, it returns the first in canonical order.
+
+Each element of the first tree starts a *branch*. Its result and its work do not depend on other branches, so workers
+can search it in advance, and the search reaches its limit at the same point with and without them.
 """
 
 from __future__ import annotations
 
 import random
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
 from itertools import islice
 from math import comb
 from typing import TYPE_CHECKING
@@ -21,7 +26,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists, Forest, forest, strong_parts, suspects
 from momlint.analysers.routed.overlay.elements import Elements, Split, connected_pairs, cut_pairs, failures_of
-from momlint.analysers.routed.questions.failures import Cut, Smallest, Survey, Tolerated
+from momlint.analysers.routed.questions.failures import Branch, Cut, CutAnswer, Smallest, Survey, Tolerated
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.base.phrasing import phrase
 
@@ -29,6 +34,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.questions.spread import Distributor
     from momlint.topology.resolved import Tolerate
     from momlint.topology.tolerated import ElementKind
 
@@ -37,6 +43,8 @@ if TYPE_CHECKING:
 MAX_WORK = 60_000_000
 #: The relative cost of a pass over a graph that has one-way links.
 ONE_WAY_COST = 25
+#: The CPU seconds of a search for each unit of its estimated work.
+_SECONDS_PER_WORK = 0.7e-6
 
 
 def survey(overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey:
@@ -136,23 +144,28 @@ class _Singles:
 
 
 def smallest(
-    overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1, most_work: int = MAX_WORK
-) -> Smallest | Tolerated | QueryUndecided:
+    overlay: Overlay,
+    elements: Elements,
+    promise: Tolerate,
+    at_least: int = 1,
+    most_work: int | None = None,
+    spread: Distributor | None = None,
+) -> CutAnswer:
     """Return the smallest tolerated failure that disconnects a required broker pair; see `FailureEngine.smallest`.
 
-    The search gives up after visiting `most_work` brokers and arcs.
+    The search gives up after visiting `most_work` brokers and arcs, by default `MAX_WORK`.
     """
     if not len(overlay.pair_source):
         return Tolerated()
-    search = _Search(overlay, elements, most_work)
+    search = _Search(overlay, elements, MAX_WORK if most_work is None else most_work)
     try:
         for size in range(at_least, elements.largest(promise) + 1):
             for split in elements.splits(promise, size):
-                failure = search.first(split)
+                failure = search.first(split, spread)
                 if failure is not None:
                     return Smallest(failure)
     except _WorkLimitError:
-        return QueryUndecided(phrase("too-many-failure-sets", size=size))
+        return QueryUndecided(phrase("too-many-failure-sets", size=size), is_too_large=True)
     return Tolerated()
 
 
@@ -163,6 +176,29 @@ class _WorkLimitError(Exception):
 #: The numbers of links, brokers and groups that fail together.
 _Split = tuple[int, int, int]
 _KINDS: tuple[ElementKind, ...] = ("link", "broker", "group")
+
+
+@dataclass(frozen=True, slots=True)
+class _Branching:
+    """The branches of one split. Branch i fails ``candidates[i]``, and none of `spared` or the earlier candidates."""
+
+    elements: Elements
+    split: _Split
+    spared: frozenset[int]
+    candidates: list[int]
+    most_work: int
+
+    @property
+    def branches(self) -> int:
+        return len(self.candidates)
+
+    def search(self, overlay: Overlay, positions: range) -> list[Branch]:
+        """Search some branches, until they reach the work limit."""
+        searched: list[Branch] = []
+        with suppress(_WorkLimitError):  # The whole search counts the work again, and reports the limit.
+            for branch in _Search(overlay, self.elements, self.most_work).follow(self, positions, {}):
+                searched.append(branch)
+        return searched
 
 
 class _Search:
@@ -184,7 +220,7 @@ class _Search:
         self._labels: list[int] | None = None
         self.best: tuple[int, ...] | None = None
 
-    def first(self, split: Split) -> tuple[int, ...] | None:
+    def first(self, split: Split, spread: Distributor | None) -> tuple[int, ...] | None:
         """Return the first disconnecting failure of a split. The caller must have ruled out smaller failures."""
         links, brokers, groups, sites = (draw.number for draw in split)
         if groups and sites:  # The search has only one count for both.
@@ -193,11 +229,37 @@ class _Search:
         numbers, size = (links, brokers, groups + sites), links + brokers + groups + sites
         spared = set(range(len(self.elements))).difference(*(draw.pool for draw in split))
         depth = size - 2 if links == size and self.graph.two_way else size - 1
-        if depth > 0:
-            # Give up early if the estimated cost exceeds the limit.
-            self._spend(comb(len(self._candidate_elements((), numbers, spared)), depth), really=False)
-        self._try((), numbers, spared)
-        return self.best
+        if depth <= 0:
+            self._try((), numbers, spared)
+            return self.best
+        candidates = self._candidate_elements((), numbers, spared)
+        estimate = self._cost(comb(len(candidates), depth))
+        if estimate > self.work_left:
+            raise _WorkLimitError
+        branching = _Branching(self.elements, numbers, frozenset(spared), candidates, self.work_left)
+        searched = None if spread is None else spread.branches(self.overlay, branching, estimate * _SECONDS_PER_WORK)
+        known = {branch.position: branch for branch in searched or ()}
+        branches = self.follow(branching, range(len(candidates)), known)
+        return min((branch.failed for branch in branches if branch.failed), default=None)
+
+    def follow(self, branching: _Branching, positions: range, known: Mapping[int, Branch]) -> Iterator[Branch]:
+        """Yield the branches that may hold the first failure. The work of the `known` ones counts too."""
+        first: tuple[int, ...] = ()
+        banned = set(branching.spared)
+        for position, element in enumerate(branching.candidates):
+            remaining = _without_one(branching.split, self.elements.kind(element))
+            if position in positions and (not first or self._bound((element,), remaining, banned) < first):
+                if position in known:
+                    branch = known[position]
+                    self._charge(branch.work)
+                else:
+                    self.best, work_before = None, self.work_left
+                    self._try((element,), remaining, banned)
+                    branch = Branch(position, self.best or (), work_before - self.work_left)
+                if branch.failed:
+                    first = min(first or branch.failed, branch.failed)
+                yield branch
+            banned.add(element)
 
     def _try(self, chosen: tuple[int, ...], split: _Split, banned: set[int]) -> None:
         """Extend the `chosen` failures by the elements that `split` counts, and keep the best result in `best`.
@@ -238,15 +300,17 @@ class _Search:
         if self.best is None or failure < self.best:
             self.best = failure
 
-    def _spend(self, passes: int = 1, *, really: bool = True) -> None:
-        """Charge the work of `passes` graph passes, or only test it if `really` is false. Raise at the work limit."""
-        cost = passes * (self.graph.n + self.graph.arcs)
-        if not self.graph.two_way:
-            cost *= ONE_WAY_COST
-        if cost > self.work_left:
+    def _cost(self, passes: int) -> int:
+        """Return the work of some passes over the graph."""
+        return passes * (self.graph.n + self.graph.arcs) * (1 if self.graph.two_way else ONE_WAY_COST)
+
+    def _spend(self, passes: int = 1) -> None:
+        self._charge(self._cost(passes))
+
+    def _charge(self, work: int) -> None:
+        if work > self.work_left:
             raise _WorkLimitError
-        if really:
-            self.work_left -= cost
+        self.work_left -= work
 
     # -- candidate elements ------------------------------------------------------------------------------------------
 

@@ -16,7 +16,8 @@ from momlint.analysers.routed.questions.question import QueryProved, QueryUndeci
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.elements import Elements
-    from momlint.analysers.routed.questions.failures import Smallest, Survey, Tolerated
+    from momlint.analysers.routed.questions.failures import CutAnswer, Survey
+    from momlint.analysers.routed.questions.spread import Distributor
     from momlint.topology.resolved import Tolerate
 
 
@@ -24,10 +25,17 @@ class GraphEngine:
     """An exact engine based on graph search. It gives up only if there are too many failure combinations.
 
     ``arrive`` and ``arrive-within`` cost time in the number of base entries and deltas, not in colours ×
-    brokers².
+    brokers². `spread` distributes the search for combined failures.
     """
 
     name = "graph"
+
+    def __init__(self, spread: Distributor | None = None) -> None:
+        self._spread = spread
+
+    def for_part(self, seconds: float | None = None) -> GraphEngine:
+        """Return an engine for one part of a query. The caller limits its time."""
+        return GraphEngine()
 
     def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
         """Decide the query. Raise ValueError for ``arrive-within`` without a bound."""
@@ -48,13 +56,11 @@ class GraphEngine:
             return stubs.survey(overlay, elements, asked)
         return cutsets.survey(overlay, elements, asked)
 
-    def smallest(
-        self, overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1
-    ) -> Smallest | Tolerated | QueryUndecided:
+    def smallest(self, overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1) -> CutAnswer:
         """Return the smallest tolerated failure that disconnects a required broker pair, within the work limit."""
         if overlay.transit is not None:
-            return stubs.smallest(overlay, elements, promise, at_least)
-        return cutsets.smallest(overlay, elements, promise, at_least)
+            return stubs.smallest(overlay, elements, promise, at_least, self._spread)
+        return cutsets.smallest(overlay, elements, promise, at_least, spread=self._spread)
 
 
 def _unconnected_pairs(overlay: Overlay, question: RoutingQuery) -> NDArray[np.int64]:

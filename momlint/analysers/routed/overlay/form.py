@@ -113,6 +113,10 @@ class Overlay:
             self, delta_key=self.delta_key[kept], delta_next=self.delta_next[kept], delta_row=self.delta_row[kept]
         )
 
+    def without_routes(self) -> Overlay:
+        """Return a shallow copy without any next hops, which is small enough to send with each query about paths."""
+        return replace(self.with_deltas(slice(0)), base=self.base[:0], base_row=self.base_row[:0], routed=None)
+
 
 def partial_base(routed: NDArray[np.bool_], rows: NDArray[np.int32]) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
     """Return ``base`` and ``base_row`` for the computed next hops `rows` (int32[dest, loc]) of some destinations."""

@@ -21,9 +21,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.arcs import failed_arcs, failed_hops
-from momlint.analysers.routed.overlay.form import NO_HOP
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.keys import Keys
-from momlint.analysers.routed.overlay.paths import ShortestPaths
+from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
 from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct, ramp, segment_starts
 from momlint.analysers.routed.overlay.tables import upstream
 
@@ -68,6 +68,12 @@ def healed_deltas(
     """
     healed = heal(before, arc_link, failed_link, failed_broker, dests)
     return healed.key[healed.changed], healed.next[healed.changed]
+
+
+def healed_towards(overlay: Overlay, dests: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int32]]:
+    """Return the `healed_deltas` of an overlay's colours towards some ascending destinations."""
+    solved = solve(overlay.n, overlay.arc_tail, overlay.arc_head, overlay.arc_cost, overlay.transit, dests)
+    return healed_deltas(solved, overlay.arc_link, overlay.failed_link, overlay.failed_broker, dests)
 
 
 def heal(

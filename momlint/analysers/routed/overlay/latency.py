@@ -15,7 +15,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -29,7 +29,7 @@ from momlint.analysers.routed.overlay.costs import in_common_unit
 from momlint.analysers.routed.overlay.following import path_steps
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.keys import Packing, marked
-from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, ramp
+from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, ramp, segment_starts
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
 from momlint.topology.takeover import Role, Takeovers
@@ -102,6 +102,23 @@ class Timings:
         leading = np.zeros(self.source.size, np.int64)
         np.add.at(leading, self.pair[self.colour == rank], 1)
         return leading
+
+    def slowest_only(self, overlay: Overlay) -> Timings:
+        """Drop the exceptions that do not decide a pair's highest latency, in any colour or in normal operation.
+
+        The result keeps `first_as_base`, but it no longer tells what happens in any other colour with a failure.
+        """
+        is_kept = self.colour < self.first_as_base[self.pair]
+        has_failure = np.logical_or(overlay.failed_link.any(axis=1), overlay.failed_broker.any(axis=1))
+        is_kept |= ~has_failure[self.colour]
+        if self.pair.size:
+            latency = np.where(self.colour_hops == NEVER, -1, self.colour_latency)
+            starts = segment_starts(self.pair)
+            highest = np.repeat(np.maximum.reduceat(latency, starts), np.diff(starts, append=self.pair.size))
+            slowest = np.flatnonzero(latency == highest)
+            is_kept[slowest[segment_starts(self.pair[slowest])]] = True
+        names = ("pair", "colour", "colour_source", "colour_dest", "colour_hops", "colour_latency")
+        return replace(self, **{name: getattr(self, name)[is_kept] for name in names})
 
 
 def timings(

@@ -49,9 +49,13 @@ class Refuted:
 
 @dataclass(frozen=True, slots=True)
 class QueryUndecided:
-    """The result that the engine gave up, which never counts as a pass. `reason` is a clause shown to the user."""
+    """The result that the engine gave up, which never counts as a pass. `reason` is a clause shown to the user.
+
+    `is_too_large` means that the query exceeds a fixed size limit, which more time does not lift.
+    """
 
     reason: str
+    is_too_large: bool = False
 
 
 Verdict: TypeAlias = QueryProved | Refuted | QueryUndecided

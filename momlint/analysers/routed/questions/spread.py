@@ -5,21 +5,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Generic, NamedTuple, Protocol, TypeVar
 
+from momlint.analysers.routed.questions.failures import FailureEngine
+from momlint.analysers.routed.questions.question import Engine
 from momlint.topology.takeover import Takeovers
 
 if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
+    from momlint.analysers.routed.budgets.failures import Failure, Route
+    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
+    from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.latency import Timings
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
-    from momlint.analysers.routed.questions.failures import Survey
+    from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, CutSearch, Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
+    from momlint.solving.limits import SolverLimits
+    from momlint.topology.resolved import Tolerate
 
 
 Answer = TypeVar("Answer")
@@ -32,10 +39,37 @@ class InParts(NamedTuple, Generic[Answer]):
     undecided: tuple[str, ...] = ()
 
 
+class PartSolver(Engine, FailureEngine, Protocol):
+    """An SMT engine that travels to the workers. It has `timeout` seconds for each part."""
+
+    timeout: float | None
+
+    def smallest(
+        self,
+        overlay: Overlay,
+        elements: Elements,
+        promise: Tolerate,
+        at_least: int,
+        guess: Sequence[int] = (),
+        at_most: int | None = None,
+    ) -> CutAnswer:
+        """Return the smallest tolerated disconnecting failure; see `SmtEngine.smallest`."""
+        ...
+
+
+class HealedRoutes(NamedTuple):
+    """The `healed_deltas` towards some destinations, and the reason for each destination that is missing."""
+
+    key: NDArray[np.int64]
+    hop: NDArray[np.int32]
+    unfinished: dict[int, str]
+
+
 class Distributor(Protocol):
     """Distributes queries to workers and merges the results. Methods return None if a query is too small.
 
-    Each worker creates its own engine from the name `engine`. `timeout` is in seconds per part.
+    If `engine` is a name, each worker creates its own engine. `timeout` is in seconds per part. `seconds` is the
+    expected CPU time of a whole query.
     """
 
     def decide(
@@ -50,6 +84,16 @@ class Distributor(Protocol):
         """Find the single points of failure on the workers."""
         ...
 
+    def confirm(self, engine: PartSolver, overlay: Overlay, question: RoutingQuery) -> InParts[Verdict] | None:
+        """Like `decide`, with an engine that checks witnesses. Raises `WrongWitness` if it refuses one."""
+        ...
+
+    def confirm_survey(
+        self, engine: PartSolver, overlay: Overlay, elements: Elements, asked: Sequence[int]
+    ) -> InParts[Survey] | None:
+        """Like `survey`, with an engine that checks witnesses. Raises `WrongWitness` if it refuses one."""
+        ...
+
     def timings(
         self,
         overlay: Overlay,
@@ -58,13 +102,49 @@ class Distributor(Protocol):
         dests: NDArray[np.integer],
         takeover: Takeovers,
         unknown: NDArray[np.integer],
+        *,
+        slowest_only: bool = False,
     ) -> InParts[Timings] | None:
         """Compute message latencies on the workers; see `momlint.analysers.routed.overlay.latency.timings`.
 
-        The pairs in undecided parts count as undelivered.
+        The pairs in undecided parts count as undelivered. For `slowest_only`, see `Timings.slowest_only`.
         """
         ...
 
     def sweep(self, kind: SweepKind, timeout: float | None, overlay: Overlay) -> Sequence[SweepResult] | None:
         """Scan all blocks of destinations on the workers; see `momlint.analysers.routed.overlay.sweeps.sweep`."""
+        ...
+
+    def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
+        """Search the branches of the graph engine's search for combined failures. The caller searches missing ones."""
+        ...
+
+    def smallest(self, engine: PartSolver, search: CutSearch, guess: Sequence[int]) -> CutAnswer | None:
+        """Run a solver's search for combined failures on the workers; see `SmtEngine.smallest`."""
+        ...
+
+    def smallest_by_topic(
+        self, engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], timeout: float
+    ) -> list[CutAnswer] | None:
+        """Search the pairs of each topic on the workers; see `momlint.analysers.routed.query_runner.search_each`."""
+        ...
+
+    def route_failures(
+        self, model: BudgetModel, tolerate: Tolerate, routes: Sequence[Route], most: int
+    ) -> dict[Route, Collection[Failure]] | None:
+        """Find the failures that can change each budgeted route. The caller searches missing routes."""
+        ...
+
+    def healed(self, overlay: Overlay, dests: NDArray[np.int64]) -> HealedRoutes | None:
+        """Compute the next hops towards `dests` in each colour on the workers."""
+        ...
+
+    def longest_paths(self, model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths | None:
+        """Search the longest paths of budgets on the workers, whose solvers check the witness at once."""
+        ...
+
+    def budgets(
+        self, model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits, seconds: float
+    ) -> InParts[set[Budget]] | None:
+        """Run a solver's budget queries on the workers; see `momlint.analysers.routed.smt.budgets.refuted`."""
         ...

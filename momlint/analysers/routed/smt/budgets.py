@@ -1,31 +1,32 @@
 """Decide latency and hop budgets with an SMT solver, with one script for each destination that a budget names.
 
-`exceeded` lets the solver search ``budgets.smt2.j2``. `length_witness` lists the path lengths of the graph
-engine for it to check instead. A *colour* is a failure scenario.
+`refuted` lets the solver search ``distances.smt2.j2`` and ``budgets.smt2.j2``. A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Sequence
-from graphlib import CycleError
+from collections.abc import Collection, Iterator, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from momlint.analysers.routed.budgets.model import MEASURES, Arc, Budget, BudgetModel, Measure, Server
+from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery, Server
+from momlint.analysers.routed.smt.distances import too_far
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
 from momlint.base.decimals import written
 from momlint.base.errors import InternalError
-from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
-from momlint.solving.limits import GaveUp
+from momlint.solving.choose import open_session
 from momlint.solving.session import Some
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.budgets.longest import Branches, Choices, LongestPaths
     from momlint.analysers.routed.smt.scripts import CommentNames
-    from momlint.solving.session import SolverSession
+    from momlint.solving.limits import SolverLimits
+
+#: The most budgets in one script of distances.
+_PER_SCRIPT = 32
 
 
 class ScriptArc(NamedTuple):
@@ -233,60 +234,41 @@ def _chains(arcs: Sequence[Arc], ends: Collection[int]) -> list[tuple[Arc, ...]]
     return chains
 
 
-def exceeded(
-    model: BudgetModel, asked: Collection[Budget], open_script: Callable[[str], SolverSession]
-) -> frozenset[Budget]:
-    """Return those of the `asked` budgets that the solver can exceed. May raise `GaveUp`."""
-    found: set[Budget] = set()
+def distance_queries(model: BudgetModel) -> list[BudgetQuery]:
+    """Return the queries about the distances of the budgets whose messages always follow shortest paths."""
+    budgets = []
+    for budget in model.budgets:
+        if not any(model.leaves_shortest_paths(server.broker) for server in model.servers(budget, "subscribers")):
+            budgets.append(budget)
+    return [BudgetQuery(budgets[first : first + _PER_SCRIPT]) for first in range(0, len(budgets), _PER_SCRIPT)]
+
+
+def path_queries(model: BudgetModel, asked: Collection[Budget]) -> list[BudgetQuery]:
+    """Return one query for each destination of the `asked` budgets."""
+    queries = []
     for dest, served in model.by_destination.items():
-        undecided = [(budget, server) for budget, server in served if budget in asked and budget not in found]
-        if not undecided:
+        if budgets := {budget for budget, _ in served if budget in asked}:
+            queries.append(BudgetQuery(budgets, dest))
+    return queries
+
+
+def refuted(model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits) -> set[Budget]:
+    """Return the budgets that a path exceeds, or that the distances do not prove. May raise `GaveUp`.
+
+    No script depends on the answer to another, so that workers reach the same resource limits as a single process.
+    """
+    found: set[Budget] = set()
+    open_script = partial(open_session, solver, limits=limits)
+    for budgets, dest in queries:
+        if dest is None:
+            found |= too_far(model, budgets, open_script)
             continue
-        script = BudgetScript(model, dest, undecided)
+        script = BudgetScript(model, dest, [served for served in model.by_destination[dest] if served[0] in budgets])
         session, overruns = open_script(script.text()), script.overruns
         while overruns and (solution := session.find()) is not None:
-            found.update(overruns[index].budget for index in solution.true([over.symbol for over in overruns]))
-            overruns = [over for over in overruns if over.budget not in found]
+            exceeded = {overruns[index].budget for index in solution.true([over.symbol for over in overruns])}
+            found |= exceeded
+            overruns = [over for over in overruns if over.budget not in exceeded]
             if overruns:
                 session.require(Some([over.symbol for over in overruns]))
-    return frozenset(found)
-
-
-class LengthWitness(NamedTuple):
-    """The budgets that the graph engine's path lengths exceed, and the data of ``path_lengths.smt2.j2``."""
-
-    exceeded: frozenset[Budget]
-    rows: list[tuple[int, int, int]]
-    bits: int
-
-
-def length_witness(paths: LongestPaths) -> LengthWitness:
-    """Collect the bounds on the paths of all budgeted routes. Raises `GaveUp` if a loop leaves a path without any."""
-    found: set[Budget] = set()
-    rows: set[tuple[int, int, int]] = set()
-    longest: dict[tuple[Branches, Measure], int | None] = {}
-    for budget, limit, _, source, branches in paths.cases(set(MEASURES)):
-        key = branches, budget.measure
-        if key not in longest:
-            bounds = [_bound(choices, budget.measure, rows) for _, choices in branches.parts]
-            longest[key] = max((bound for bound in bounds if bound is not None), default=None)
-        if (bound := longest[key]) is None:
-            continue
-        start = paths.model.start(budget.measure, source)
-        if start + bound > limit:
-            found.add(budget)
-        else:
-            rows.add((limit, start, bound))
-    return LengthWitness(frozenset(found), sorted(rows), max(map(max, rows), default=0).bit_length() + 1)
-
-
-def _bound(choices: Choices, measure: Measure, rows: set[tuple[int, int, int]]) -> int | None:
-    """Add the steps of a message to `rows`, and return the bound of its source if it can arrive."""
-    try:
-        bound = choices.remaining(measure)
-    except CycleError:
-        raise GaveUp(phrase("search-too-large")) from None
-    for broker, arcs in choices.steps.items():
-        # A broker without a bound counts as 0, so the solver refuses it if it leads to a broker with one.
-        rows.update((bound.get(broker, 0), arc.length(measure), bound[arc.head]) for arc in arcs if arc.head in bound)
-    return bound.get(choices.source)
+    return found

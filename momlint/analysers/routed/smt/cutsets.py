@@ -157,12 +157,13 @@ def smallest(
     connected: NDArray[np.bool_],
     open_script: ScriptOpener,
     guess: Sequence[int] = (),
+    at_most: int | None = None,
 ) -> Smallest | Tolerated | QueryUndecided:
     """Return the smallest tolerated failure that disconnects a required broker pair. See `FailureEngine.smallest`."""
     if not connected.any():
         return Tolerated()
     try:
-        for size in range(at_least, elements.largest(promise) + 1):
+        for size in range(at_least, (at_most or elements.largest(promise)) + 1):
             for split in elements.splits(promise, size):
                 failure_script = script(overlay, elements, split, connected)
                 first = _first(elements, failure_script, open_script(failure_script), guess)

@@ -1,4 +1,4 @@
-"""Prove budgets from distances alone, with one script for all routes.
+"""Prove budgets from distances alone, with one script for many routes.
 
 If no arc adds more than 2 ms for each unit of cost, a path of cost 10 takes at most 20 ms. Where a message follows a
 shortest path, a budget of 20 ms therefore holds if no failure raises the distance above 10. The solver need not follow
@@ -7,7 +7,7 @@ any path for that. The test is exact if routing minimises the budget's own measu
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from fractions import Fraction
 from typing import TYPE_CHECKING
 
@@ -20,16 +20,12 @@ if TYPE_CHECKING:
 
 
 class DistanceScript:
-    """The data of ``distances.smt2.j2``. It covers the `budgets` whose messages always follow shortest paths."""
+    """The data of ``distances.smt2.j2``. The messages of its `budgets` must always follow shortest paths."""
 
-    def __init__(self, model: BudgetModel) -> None:
+    def __init__(self, model: BudgetModel, budgets: Collection[Budget]) -> None:
         self._model = model
         self.scenarios = ScenarioChoice(model, range(len(model.topology.links)), range(len(model.hops)))
-        self.budgets = [
-            budget
-            for budget in model.budgets
-            if not any(model.leaves_shortest_paths(server.broker) for server in model.servers(budget, "subscribers"))
-        ]
+        self.budgets = budgets
         #: The most that one unit of cost adds to each measure.
         self._rate = {
             measure: max(
@@ -72,10 +68,9 @@ class DistanceScript:
                         yield f"(and {condition} {serves} (> {distance} {room // rate}))"
 
 
-def near_enough(model: BudgetModel, open_script: Callable[[str], SolverSession]) -> set[Budget]:
-    """Return the budgets that the distances of their routes prove. May raise `GaveUp`."""
-    script = DistanceScript(model)
-    if not script.budgets:
-        return set()
-    session = open_script(template("distances.smt2.j2").render(s=script))
-    return {budget for number, budget in enumerate(script.budgets) if session.find(f"over_{number}") is None}
+def too_far(
+    model: BudgetModel, budgets: Collection[Budget], open_script: Callable[[str], SolverSession]
+) -> set[Budget]:
+    """Return those of the `budgets` that the distances of their routes do not prove. May raise `GaveUp`."""
+    session = open_script(template("distances.smt2.j2").render(s=DistanceScript(model, budgets)))
+    return {budget for number, budget in enumerate(budgets) if session.find(f"over_{number}") is not None}

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from functools import partial
-from typing import TYPE_CHECKING
+from copy import copy
+from typing import TYPE_CHECKING, Self
 
 import numpy as np
 
 from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.questions.failures import CutSearch
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted
 from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.expected import expected_budget_seconds, expected_distance_seconds
@@ -23,12 +24,13 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.longest import LongestPaths
-    from momlint.analysers.routed.budgets.model import Budget, BudgetModel
+    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
+    from momlint.analysers.routed.budgets.paths import LengthWitness, LongestPaths
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.analysers.routed.questions.failures import Smallest, Survey, Tolerated
+    from momlint.analysers.routed.questions.failures import CutAnswer, Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
+    from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.smt.entries import EntryGraph
     from momlint.analysers.routed.smt.script_data import CutScript, PathScript
     from momlint.solving.session import SolverSession
@@ -53,6 +55,7 @@ class SmtEngine:
     - `timeout`: the CPU seconds per query, or None. It also sets a machine-independent resource limit per call.
     - `rlimit`: overrides that resource limit.
     - `solver`: the name of an installed solver.
+    - `spread`: distributes the searches for combined failures and for exceeded budgets.
     """
 
     def __init__(
@@ -60,10 +63,13 @@ class SmtEngine:
         timeout: float | None = None,
         rlimit: int | None = None,
         solver: str = "z3",
+        spread: Distributor | None = None,
     ) -> None:
         if rlimit is None:
             rlimit = DEFAULT_RLIMIT if timeout is None else rlimit_of(timeout)
-        self._timeout = timeout
+        self.timeout = timeout
+        self._seconds = timeout
+        self._spread = spread
         # z3 treats 0 as unlimited and uses a 32-bit counter.
         self._rlimit = min(max(1, rlimit), 2**32 - 1)
         self._solver = solver
@@ -76,6 +82,12 @@ class SmtEngine:
     def named(cls, name: str, timeout: float | None = None) -> SmtEngine:
         """Recreate an engine from its name, for a worker that decides part of a query."""
         return cls(timeout, solver=name.partition(" by ")[2] or DEFAULT)
+
+    def for_part(self, seconds: float | None = None) -> Self:
+        """Return a copy that distributes nothing, for one part of a query. It has `seconds`, or else the whole time."""
+        engine = copy(self)
+        engine._spread, engine._seconds = None, seconds or self._seconds
+        return engine
 
     def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
         """Return the verdict on a query: proved, refuted with all failed deliveries, or undecided.
@@ -104,31 +116,59 @@ class SmtEngine:
 
     def exceeded_budgets(self, paths: LongestPaths) -> frozenset[Budget] | QueryUndecided:
         """Return the budgets that some path exceeds in some scenario, with ties broken in any way."""
-        from momlint.analysers.routed.smt import budgets
-
         limits = self._limits()
         try:
             if has_integers(self._solver) and (exceeded := self._search_budgets(paths, limits)) is not None:
                 return exceeded
-            witness = budgets.length_witness(paths)
-            self._check("path_lengths", limits, rows=witness.rows, bits=witness.bits)
         except GaveUp as reason:
             return QueryUndecided(str(reason))
-        return witness.exceeded
+        witness = paths.witness(self.for_part())
+        self.check_lengths(witness, limits)
+        if witness.refusal is not None:
+            raise WrongWitness(witness.refusal)
+        return frozenset(witness.exceeded) if witness.undecided is None else QueryUndecided(witness.undecided)
+
+    def check_lengths(self, witness: LengthWitness, limits: SolverLimits | None = None) -> None:
+        """Let the solver check the rows of a witness, and replace them with the outcome."""
+        rows, witness.rows = sorted(witness.rows), set()
+        if witness.undecided is not None:
+            return
+        bits = max(map(max, rows), default=0).bit_length() + 1
+        try:
+            self._check("path_lengths", limits or self._limits(), rows=rows, bits=bits)
+        except WrongWitness as refusal:
+            witness.refusal = str(refusal)
+        except GaveUp as reason:
+            witness.undecided = str(reason)
 
     def _search_budgets(self, paths: LongestPaths, limits: SolverLimits) -> frozenset[Budget] | None:
         """Search for exceeded budgets, or return None to check a witness instead."""
-        from momlint.analysers.routed.smt.budgets import exceeded
-        from momlint.analysers.routed.smt.distances import near_enough
+        from momlint.analysers.routed.smt.budgets import distance_queries, path_queries
 
         model = paths.model
-        open_script = partial(open_session, self._solver, limits=limits)
         unproved = set(model.budgets)
-        if self._can_afford(model, expected_distance_seconds(model)):
-            unproved -= near_enough(model, open_script)
-        if self._can_afford(model, expected_budget_seconds(model, unproved)):
-            return exceeded(model, unproved, open_script)
+        seconds = expected_distance_seconds(model)
+        if self._can_afford(model, seconds):
+            queries = distance_queries(model)
+            unproved.difference_update(*(query.budgets for query in queries))
+            unproved |= self._refuted(model, queries, limits, seconds)
+        seconds = expected_budget_seconds(model, unproved)
+        if self._can_afford(model, seconds):
+            return frozenset(self._refuted(model, path_queries(model, unproved), limits, seconds))
         return None
+
+    def _refuted(
+        self, model: BudgetModel, queries: Sequence[BudgetQuery], limits: SolverLimits, seconds: float
+    ) -> set[Budget]:
+        """Run some budget queries that are expected to take `seconds`, here or on workers. May raise `GaveUp`."""
+        from momlint.analysers.routed.smt.budgets import refuted
+
+        parts = None if self._spread is None else self._spread.budgets(model, queries, self._solver, limits, seconds)
+        if parts is None:
+            return refuted(model, queries, self._solver, limits)
+        if parts.undecided:
+            raise GaveUp(parts.undecided[0])
+        return parts.answer
 
     def _can_afford(self, model: BudgetModel, seconds: float) -> bool:
         """Return whether to start a search for exceeded budgets that is expected to take so long."""
@@ -160,15 +200,26 @@ class SmtEngine:
         return cutsets.survey(overlay, elements, asked, open_cuts, guesses)
 
     def smallest(
-        self, overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1, guess: Sequence[int] = ()
-    ) -> Smallest | Tolerated | QueryUndecided:
+        self,
+        overlay: Overlay,
+        elements: Elements,
+        promise: Tolerate,
+        at_least: int = 1,
+        guess: Sequence[int] = (),
+        at_most: int | None = None,
+    ) -> CutAnswer:
         """Return the smallest tolerated failure that disconnects a required broker pair. See `FailureEngine`.
 
         `guess` is another engine's result. If it is right, the solver needs fewer calls to prove that it is the first.
+        With `at_most`, larger failures count as harmless.
         """
         from momlint.analysers.routed.smt import cutsets
         from momlint.analysers.routed.smt.scripts import failures as render
 
+        if self._spread is not None:
+            search = CutSearch(overlay, elements, promise, at_least)
+            if (answer := self._spread.smallest(self.for_part(), search, guess)) is not None:
+                return answer
         limits = self._limits()
         # Ignore pairs that are disconnected even without a failure.
         intact, joined = cutsets.singles(overlay, elements, ())
@@ -183,11 +234,11 @@ class SmtEngine:
         def choose_from(script: cutsets.FailureScript) -> SolverSession:
             return open_session(self._solver, render(script), limits)
 
-        return cutsets.smallest(overlay, elements, promise, at_least, connected, choose_from, guess)
+        return cutsets.smallest(overlay, elements, promise, at_least, connected, choose_from, guess, at_most)
 
     def _limits(self) -> SolverLimits:
-        deadline = None if self._timeout is None else cpu_seconds() + self._timeout
-        return SolverLimits(self._rlimit, deadline, self._timeout)
+        deadline = None if self._seconds is None else cpu_seconds() + self._seconds
+        return SolverLimits(self._rlimit, deadline, self.timeout)
 
     def _session(self, n: int, section: EntryGraph | PathScript | CutScript, limits: SolverLimits) -> SolverSession:
         from momlint.analysers.routed.smt.scripts import bare

@@ -9,15 +9,15 @@ A *colour* is a failure scenario.
 The solver searches by itself unless the sizes of a query predict that this would more than double the run. Each hop
 count must follow from the next entry's. No live link may join two parts, and no closed set may split one. A wrong
 witness cannot pass, but the encoder is trusted. The solver always searches under `--engine smt`, for combinations of
-failures, and for connectivity with one-way links. `leaves` extends the parts to non-transit brokers, and `budgets` has
-the witness of the budgets.
+failures, and for connectivity with one-way links. `leaves` extends the parts to non-transit brokers, and the witness of
+the budgets comes from `LongestPaths`.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
 import numpy as np
 
@@ -41,11 +41,12 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.longest import LongestPaths
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel
+    from momlint.analysers.routed.budgets.paths import LongestPaths
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.failures import Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
+    from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.questions.witness import Witnesses
     from momlint.solving.limits import SolverLimits
 
@@ -61,6 +62,9 @@ _BROKERS_MET = 16
 #: The routing entries in a batch of destinations, and the brokers and arcs in a batch of colours.
 _ENTRIES, _CELLS = 100_000, 8_000_000
 
+#: The witness of delivery, of connectivity, or of connectivity with non-transit brokers.
+_Witness: TypeAlias = Literal["hops", "parts", "leaves"]
+
 
 class WitnessedEngine(SmtEngine):
     """An `SmtEngine` that asks for witnesses. Its methods raise `WrongWitness` if the solver refuses one.
@@ -69,21 +73,39 @@ class WitnessedEngine(SmtEngine):
     """
 
     def __init__(
-        self, witnesses: Witnesses, timeout: float | None = None, rlimit: int | None = None, solver: str = "z3"
+        self,
+        witnesses: Witnesses,
+        timeout: float | None = None,
+        rlimit: int | None = None,
+        solver: str = "z3",
+        spread: Distributor | None = None,
     ) -> None:
-        super().__init__(timeout, rlimit, solver)
+        super().__init__(timeout, rlimit, solver, spread)
         self._witnesses = witnesses
+        #: The witness that a whole query has chosen for its parts, however small they are.
+        self._chosen: _Witness | None = None
+
+    def _with_witness(self, witness: _Witness) -> WitnessedEngine:
+        """Return an engine for the parts of a query that uses a witness."""
+        self.has_used_witness = True
+        engine = self.for_part()
+        engine._chosen = witness
+        return engine
 
     def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
         """Return the verdict on a query. See `SmtEngine.decide`."""
-        if question.kind == "connected":
-            failing = self._disconnected if _uses_witnesses(overlay, len(question.colours)) else None
-            if _uses_leaf_witnesses(overlay, len(question.colours), len(question.dests)):
-                failing = self._disconnected_leaves
-        else:
-            failing = self._undelivered if _search_size(overlay, question) > SEARCH_UP_TO else None
-        if failing is None:
+        witness = self._chosen
+        if witness is None and question.kind == "connected":
+            witness = _connectivity_witness(overlay, len(question.colours), len(question.dests))
+        elif witness is None and _search_size(overlay, question) > SEARCH_UP_TO:
+            witness = "hops"
+        if witness is None:
             return super().decide(overlay, question)
+        if self._spread is not None:
+            parts = self._spread.confirm(self._with_witness(witness), overlay, question)
+            if parts is not None:
+                return QueryUndecided(parts.undecided[0]) if parts.undecided else parts.answer
+        failing = {"hops": self._undelivered, "parts": self._disconnected, "leaves": self._disconnected_leaves}[witness]
         try:
             failed = np.sort(np.concatenate([np.zeros(0, np.int64), *failing(overlay, question)]))
         except GaveUp as reason:
@@ -94,10 +116,15 @@ class WitnessedEngine(SmtEngine):
         self, overlay: Overlay, elements: Elements, asked: Sequence[int], guesses: Survey = ()
     ) -> Survey | QueryUndecided:
         """Return the single points of failure. See `SmtEngine.survey`."""
+        witness = self._chosen or _connectivity_witness(overlay, len(asked), len(overlay.pair_dest))
+        if witness is not None and self._spread is not None:
+            shares = self._spread.confirm_survey(self._with_witness(witness), overlay, elements, asked)
+            if shares is not None:
+                return QueryUndecided(shares.undecided[0]) if shares.undecided else shares.answer
         try:
-            if _uses_witnesses(overlay, len(asked)):
+            if witness == "parts":
                 return tuple(self._cuts(overlay, elements, asked))
-            if _uses_leaf_witnesses(overlay, len(asked), len(overlay.pair_dest)):
+            if witness == "leaves":
                 return tuple(sorted(self._leaf_cuts(overlay, elements, asked), key=lambda cut: cut.element))
             core = _without_one_way_links(overlay)
             if _uses_witnesses(core, len(asked)):
@@ -223,6 +250,13 @@ def _search_size(overlay: Overlay, question: RoutingQuery) -> float:
         return (entries + len(overlay.delta_key) + len(question.colours)) * (1 + (question.bound or 0)) * _PER_LAYER
     met = min(entries, _BROKERS_MET * len(question.dests))
     return met + len(overlay.delta_key) * met / n**2 + len(question.colours)
+
+
+def _connectivity_witness(overlay: Overlay, colours: int, pairs: int) -> _Witness | None:
+    """Return the witness for a connectivity query, or None if the solver searches."""
+    if _uses_leaf_witnesses(overlay, colours, pairs):
+        return "leaves"
+    return "parts" if _uses_witnesses(overlay, colours) else None
 
 
 def _uses_witnesses(overlay: Overlay, colours: int) -> bool:

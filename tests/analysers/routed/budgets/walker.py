@@ -1,6 +1,7 @@
 """Random topologies with budgets, and a brute-force walker that shares no code with momlint."""
 
 from fractions import Fraction
+from functools import cache
 from itertools import combinations, product
 
 import networkx as nx
@@ -81,6 +82,14 @@ def _subsets(items, most):
     return [subset for size in range(most + 1) for subset in combinations(items, size)]
 
 
+@cache
+def _tenths(value):
+    """Return a cost or a time as a whole number of tenths."""
+    tenths = Fraction(str(value)) * 10
+    assert tenths.denominator == 1
+    return int(tenths)
+
+
 def _working(topology, failed, dest):
     """Return the working links on which a message for `dest` may travel."""
     graph = nx.MultiDiGraph()
@@ -92,7 +101,7 @@ def _working(topology, failed, dest):
         ):
             accepts = head == dest or topology["brokers"][head].get("transit", True)
             if accepts and failed.isdisjoint([link["id"], tail, head]):
-                graph.add_edge(tail, head, cost=Fraction(str(link[metric])), latency=Fraction(str(link["latency_ms"])))
+                graph.add_edge(tail, head, cost=_tenths(link[metric]), latency=_tenths(link["latency_ms"]))
     return graph
 
 
@@ -105,8 +114,8 @@ def _has_lost_hop(topology, failed, at, via):
     return via in failed or bool(ids and failed.issuperset(ids))
 
 
-def paths(topology, failed, source, dest):
-    """Yield the latency and hops of every path that arrives, for every way to break ties."""
+def paths(topology, failed, sources, dest):
+    """Yield the latency in tenths and the hops of every path that arrives, for every way to break ties."""
     routing = topology["routing"]
     has_tables = routing.get("protocol") == "tables"
     heals = routing.get("after_failure", "heal") == "heal"
@@ -128,7 +137,7 @@ def paths(topology, failed, source, dest):
 
     def walk(visited, latency):
         at = visited[-1]
-        latency += Fraction(str(topology["brokers"][at]["processing_ms"]))
+        latency += _tenths(topology["brokers"][at]["processing_ms"])
         if at == dest:
             yield latency, len(visited) - 1
             return
@@ -139,7 +148,8 @@ def paths(topology, failed, source, dest):
                     if link["cost"] == min(other["cost"] for other in parallel):
                         yield from walk([*visited, head], latency + link["latency"])
 
-    return walk([source], 0)
+    for source in sources:
+        yield from walk([source], 0)
 
 
 def _server(topology, failed, home, role):
@@ -151,12 +161,30 @@ def _server(topology, failed, home, role):
 def worst_values(topology, topic):
     """Return the highest latency in normal operation, the highest in any scenario, and the most hops."""
     normal = latency = hops = -1
-    for failed, publisher, subscriber in product(scenarios(topology), topic["publishers"], topic["subscribers"]):
-        ends = _server(topology, failed, publisher, "publishers"), _server(topology, failed, subscriber, "subscribers")
-        for path_latency, path_hops in paths(topology, failed, *ends) if None not in ends else ():
-            latency, hops = max(latency, path_latency), max(hops, path_hops)
-            normal = normal if failed else max(normal, path_latency)
-    return normal, latency, hops
+    for failed in scenarios(topology):
+        sources, dests = (
+            {_server(topology, failed, home, role) for home in topic[role]} - {None}
+            for role in ("publishers", "subscribers")
+        )
+        for dest in dests:
+            for path_latency, path_hops in paths(topology, failed, sources, dest):
+                latency, hops = max(latency, path_latency), max(hops, path_hops)
+                normal = normal if failed else max(normal, path_latency)
+    return Fraction(normal, 10), Fraction(latency, 10), hops
+
+
+def disconnected_topics(topology):
+    """Return the topics that have a route which a tolerated failure disconnects while both its ends stay up."""
+    tolerated = scenarios(topology | {"failures": {"tolerate": topology["failures"].get("tolerate", [])}})
+    disconnected = set()
+    for name, topic in topology["topics"].items():
+        for dest in topic["subscribers"]:
+            sources = nx.ancestors(_working(topology, frozenset(), dest), dest).intersection(topic["publishers"])
+            for failed in tolerated:
+                if name not in disconnected and dest not in failed and sources - failed:
+                    reaching = nx.ancestors(_working(topology, failed, dest), dest)
+                    disconnected |= {name} if sources - failed - reaching else set()
+    return disconnected
 
 
 def set_budgets(topology, rng):

@@ -18,6 +18,7 @@ from momlint.analysers.routed.graph import GraphEngine, cutsets
 from momlint.analysers.routed.questions.failures import Cut, Smallest
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.analysers.routed.smt import SmtEngine
+from momlint.base.phrasing import LISTED
 from momlint.findings import Finding
 from momlint.lint import Options, lint_bytes, merge
 from tests.support.budget import examples
@@ -288,12 +289,12 @@ def test_graph_search_is_not_retried_after_giving_up(monkeypatch: pytest.MonkeyP
 
 @pytest.mark.slow
 def test_remaining_topics_are_undecided_after_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    """All searches share one time limit. The report has the partial result and a MOM901 finding."""
+    """All searches share one time limit, and those by topic another. The report has the partial result."""
     search = cutsets.smallest
 
-    def slow(*asked: Any) -> Any:
+    def slow(*asked: Any, **named: Any) -> Any:
         use_cpu(scaled(0.2))
-        return search(*asked)
+        return search(*asked, **named)
 
     monkeypatch.setattr(cutsets, "smallest", slow)
     began = work_seconds()
@@ -302,9 +303,10 @@ def test_remaining_topics_are_undecided_after_a_timeout(monkeypatch: pytest.Monk
     assert work_seconds() - began < 4
     assert found.keys() == {"MOM502", "MOM901"}
     assert found["MOM502"].affected is not None
-    assert 1 <= found["MOM502"].affected.pairs <= 5
-    assert found["MOM901"].message == (
-        "undecided: whether the remaining topics tolerate the failure of any 2 links: "
+    assert 1 <= found["MOM502"].affected.pairs <= 10
+    assert found["MOM502"].label.startswith("required here")
+    assert found["MOM901"].message.endswith(
+        f" and {30 - found['MOM502'].affected.pairs - LISTED} more tolerate the failure of any 2 links: "
         f"graph found no answer within {scaled(1):g} s"
     )
 

@@ -1,0 +1,195 @@
+"""Collect the longest paths of all budgets, and the witness of their lengths, here or on workers.
+
+A *subscription* is a budget with one broker that may serve its subscribers. `search` takes any run of subscriptions,
+and the results of consecutive runs add up to that of the whole. A *colour* is a failure scenario.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence, Set
+from dataclasses import dataclass, field
+from functools import cached_property
+from graphlib import CycleError
+from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
+
+from momlint.analysers.routed.budgets.longest import BoundRow, LongPath, PathSearch, RouteCase
+from momlint.analysers.routed.budgets.model import MEASURES, Budget, BudgetModel, Measure, Server
+from momlint.base.clock import limited
+from momlint.base.phrasing import phrase
+
+if TYPE_CHECKING:
+    import numpy as np
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.overlay.form import Overlay
+
+
+@dataclass(slots=True)
+class LengthWitness:
+    """The budgets that the bounds on the paths exceed, and the `rows` that a solver has yet to check.
+
+    Workers check their own rows. `refusal` says why the solver refused some, and `undecided` why some stay unchecked.
+    """
+
+    exceeded: set[Budget] = field(default_factory=set)
+    rows: set[BoundRow] = field(default_factory=set)
+    refusal: str | None = None
+    undecided: str | None = None
+
+    def add(self, other: LengthWitness) -> None:
+        """Include the witness of other subscriptions."""
+        self.exceeded |= other.exceeded
+        self.rows |= other.rows
+        self.refusal = self.refusal or other.refusal
+        self.undecided = self.undecided or other.undecided
+
+
+class LengthChecker(Protocol):
+    """A solver that checks a witness."""
+
+    def check_lengths(self, witness: LengthWitness) -> None:
+        """Check the rows of a witness, and replace them with the outcome."""
+        ...
+
+
+@dataclass(slots=True)
+class FoundPaths:
+    """The path with the least room for each budget that ties can affect, and the highest latency of their paths.
+
+    `unfinished` holds the reason for each topic that was not searched in full, by its index.
+    """
+
+    worst: dict[Budget, LongPath] = field(default_factory=dict)
+    slowest: int = 0
+    witness: LengthWitness = field(default_factory=LengthWitness)
+    unfinished: dict[int, str] = field(default_factory=dict)
+
+    def keep(self, budget: Budget, path: LongPath) -> None:
+        """Keep a path if it leaves less room than the earlier ones, or the same room in an earlier colour."""
+        known = self.worst.get(budget)
+        if known is None or (path.limit - path.length, path.colour) < (known.limit - known.length, known.colour):
+            self.worst[budget] = path
+
+    def add(self, later: FoundPaths) -> None:
+        """Include the result of the following subscriptions."""
+        for budget, path in later.worst.items():
+            self.keep(budget, path)
+        self.slowest = max(self.slowest, later.slowest)
+        self.witness.add(later.witness)
+        self.unfinished = later.unfinished | self.unfinished
+
+
+class PathQuery(NamedTuple):
+    """A search in some `colours`, without the `omitted` twins, that may take `seconds`.
+
+    It finds the longest paths of the `tied` measures. With a `solver` to check it, it also builds the witness.
+    """
+
+    subscriptions: Sequence[tuple[Budget, Server]]
+    colours: NDArray[np.int32]
+    omitted: Set[int]
+    tied: Collection[Measure]
+    solver: LengthChecker | None
+    seconds: float
+
+
+def search(model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths:
+    """Search the subscriptions of a query in order, until its time is over."""
+    found = FoundPaths()
+    finished = 0
+
+    def search_all() -> Literal[True]:
+        nonlocal finished
+        paths = PathSearch(model, overlay, query.colours, query.omitted)
+        for budget, subscriber in query.subscriptions:
+            for case in paths.cases(budget, subscriber):
+                start = model.start(budget.measure, case.source)
+                if budget.measure in query.tied:
+                    _add_longest(found, budget, case, start)
+                if query.solver is not None and found.witness.undecided is None:
+                    _add_bound(found.witness, budget, case, start)
+            finished += 1
+        return True
+
+    limited(query.seconds, search_all)
+    for budget, _ in query.subscriptions[finished:]:
+        found.unfinished[budget.topic] = phrase("time-limit", seconds=query.seconds)
+    return found
+
+
+def _add_longest(found: FoundPaths, budget: Budget, case: RouteCase, start: int) -> None:
+    longest = case.branches.longest(budget.measure)
+    if longest is None:
+        return
+    length, colour, arcs = longest
+    if budget.measure == "latency":
+        found.slowest = max(found.slowest, start + length)
+    found.keep(budget, LongPath(start + length, case.limit, colour, case.home, case.source, arcs))
+
+
+def _add_bound(witness: LengthWitness, budget: Budget, case: RouteCase, start: int) -> None:
+    try:
+        bound = case.branches.bound(budget.measure, witness.rows)
+    except CycleError:
+        witness.undecided = phrase("search-too-large")
+        return
+    if bound is None:
+        return
+    if start + bound > case.limit:
+        witness.exceeded.add(budget)
+    else:
+        witness.rows.add((case.limit, start, bound))
+
+
+@dataclass
+class LongestPaths:
+    """The searches of the budgets over the given `colours` of an overlay, without the routes of the `omitted` twins.
+
+    Each search may take `seconds`. `solver` is the engine that may ask for the witness later. `on_workers` runs a
+    search in parts, or returns None if it is too small.
+    """
+
+    model: BudgetModel
+    overlay: Overlay
+    colours: NDArray[np.int32]
+    omitted: Set[int]
+    seconds: float
+    solver: LengthChecker | None = None
+    on_workers: Callable[[BudgetModel, Overlay, PathQuery], FoundPaths | None] | None = None
+
+    @cached_property
+    def _tied(self) -> list[Measure]:
+        measures = {budget.measure for budget in self.model.budgets}
+        return [measure for measure in MEASURES if measure in measures and self.model.may_tie(measure)]
+
+    @cached_property
+    def _tied_topics(self) -> set[int]:
+        return {budget.topic for budget in self.model.budgets if budget.measure in self._tied}
+
+    @cached_property
+    def found(self) -> FoundPaths:
+        """Return the longest paths. The same pass builds the witness of their topics, which needs the same branches."""
+        budgets = {budget for budget in self.model.budgets if budget.topic in self._tied_topics}
+        return self._search(budgets, self._tied, self.solver)
+
+    def witness(self, solver: LengthChecker) -> LengthWitness:
+        """Return the witness of all budgets."""
+        covered = set() if self.solver is None else self._tied_topics
+        rest = self._search({budget for budget in self.model.budgets if budget.topic not in covered}, (), solver)
+        parts = [rest, self.found] if covered else [rest]
+        witness = LengthWitness()
+        for part in parts:
+            witness.add(part.witness)
+            witness.undecided = witness.undecided or next(iter(part.unfinished.values()), None)
+        return witness
+
+    def _search(self, budgets: Set[Budget], tied: Collection[Measure], solver: LengthChecker | None) -> FoundPaths:
+        subscriptions: list[tuple[Budget, Server]] = []
+        for dest, served in self.model.by_destination.items():
+            if dest not in self.omitted:
+                subscriptions += (subscription for subscription in served if subscription[0] in budgets)
+        if not subscriptions:
+            return FoundPaths()
+        query = PathQuery(subscriptions, self.colours, self.omitted, tied, solver, self.seconds)
+        found = None if self.on_workers is None else self.on_workers(self.model, self.overlay, query)
+        return found or search(self.model, self.overlay, query)

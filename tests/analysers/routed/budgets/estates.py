@@ -1,0 +1,69 @@
+"""Random topologies with twin leaves, of which one may differ from the others."""
+
+from tests.analysers.routed.budgets.walker import random_topology
+
+
+def add_twins(topology, rng, prefix):
+    """Add three or four leaves that differ only in name, and return their names."""
+    core = [name for name in topology["brokers"] if name.startswith("b")]
+    uplinks = [
+        (neighbour, {"cost": rng.choice([1, 1, 2, 3]), "latency_ms": rng.choice([0.1, 1, 2])})
+        for neighbour in rng.choices(core, k=rng.choice([1, 2, 2, 2]))
+    ]
+    traits = {"processing_ms": rng.choice([0, 0.5]), "site": rng.choice("xyz"), "transit": rng.random() < 0.15}
+    names = [f"{prefix}{number}" for number in range(rng.randint(3, 4))]
+    for name in names:
+        topology["brokers"][name] = dict(traits)
+        for number, (neighbour, lengths) in enumerate(uplinks):
+            topology["links"].append({"id": f"{name}u{number}", "between": [name, neighbour], **lengths})
+    for topic in topology["topics"].values():
+        for role in ("publishers", "subscribers"):
+            topic[role] += names if rng.random() < 0.35 else []
+    return names
+
+
+def change_one_leaf(topology, rng, names):
+    """Make one leaf differ from its twins in one respect."""
+    leaf, other = rng.sample(names, 2)
+    link = rng.choice([link for link in topology["links"] if link["id"].startswith(f"{leaf}u")])
+    topic, failures = rng.choice([*topology["topics"].values()]), topology["failures"]
+    match rng.randrange(12):
+        case 0:
+            link["cost"] += 2
+        case 1:
+            link["latency_ms"] += 5
+        case 2:
+            topology["links"].remove(link)
+        case 3:
+            link["from"], link["to"] = rng.sample(link.pop("between"), 2)
+        case 4:
+            topology["brokers"][leaf] |= rng.choice([{"processing_ms": 3}, {"site": "x"}, {"transit": True}])
+        case 5:
+            role = rng.choice(["publishers", "subscribers"])
+            topic[role] = sorted({*topic[role]} ^ {leaf})
+        case 6:
+            failures["takeover"] = rng.choice([{leaf: ["b0"]}, {"b0": [leaf]}])
+        case 7:
+            failures["colours"] = {"green": [rng.choice([leaf, link["id"]])]}
+        case 8:
+            failures["tolerate"] = [{"links": 1}, {"brokers": 1, "among": ["b1", leaf]}]
+        case 9:
+            topology["links"].append({"id": "direct", "between": [leaf, other], "cost": 1, "latency_ms": 9})
+        case 10:
+            rng.shuffle(rng.choice([topology["links"], topic["publishers"], topic["subscribers"]]))
+        case 11:
+            topology["brokers"] = {leaf: topology["brokers"][leaf], **topology["brokers"]}
+
+
+def random_estate(rng):
+    """Return a topology with shortest paths, and usually with one or two classes of twins."""
+    topology = random_topology(rng)
+    topology["routing"] = {"metric": "latency"} if rng.random() < 0.3 else {}
+    if rng.random() < 0.6:
+        topology["failures"].pop("colours", None)
+    classes = [add_twins(topology, rng, prefix) for prefix in "pq"[: rng.choice([0, 1, 1, 1, 2])]]
+    if not classes and rng.random() < 0.5:
+        topology["failures"]["tolerate"] = rng.choice([{"links": 3}, {"brokers": 2}, {"links": 1, "sites": 1}])
+    if classes and rng.random() < 0.6:
+        change_one_leaf(topology, rng, classes[0])
+    return topology
