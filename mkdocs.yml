@@ -65,6 +65,7 @@ nav:
           - Restarts: reference/restarts.md
           - Changes: reference/changes.md
           - Renames: reference/renames.md
+          - Connections: reference/connections.md
       - Brokers:
           - Overview: brokers/index.md
           - Supported settings: brokers/settings.md

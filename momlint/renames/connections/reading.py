@@ -149,7 +149,7 @@ class _Files:
 
     @cached_property
     def _names(self) -> set[str]:
-        names = set()
+        names: set[str] = set()
         for file in self._repository.scanned:
             if file not in self._covered and suffix_of(file) in (".yaml", ".yml"):
                 lines = self._repository.lines_of(file)

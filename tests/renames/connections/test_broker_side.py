@@ -153,6 +153,35 @@ def test_a_kubernetes_service(image, edits, expected):
     assert outcome(files, *edits) == expected
 
 
+def test_a_service_in_another_folder_loses_its_pods():
+    files = {"pods/bus.yaml": workload("bus", "nats:2.10"), "services/bus.yaml": service("pulse", "bus", 4222)}
+    assert outcome(files, ("services/bus.yaml", "app: bus", "app: web")) == "error services/bus.yaml"
+
+
+def test_a_service_selects_an_application():
+    files = {
+        POD: workload("bus", "nats:2.10") + workload("web", "web") + service("web", "web", 80),
+        SERVICE: service("pulse", "bus", 4222),
+    }
+    assert outcome(files, (SERVICE, "app: bus", "app: web")) == f"error {SERVICE}"
+
+
+@pytest.mark.parametrize(
+    ("broker", "old", "new"),
+    [
+        ({"image": "nats:2.10", "command": "--user shop --pass walrus41"}, "walrus41", "heron77"),
+        (
+            {"image": "emqx/emqx:5.8.0", "environment": {"EMQX_LISTENERS__TCP__DEFAULT__BIND": "0.0.0.0:1883"}},
+            "0.0.0.0",
+            "127.0.0.1",
+        ),
+    ],
+)
+def test_a_setting_that_no_reader_evaluates(broker, old, new):
+    files = {C: compose(bus=broker), SETTINGS: "feed: nats://shop:walrus41@bus\n"}
+    assert outcome(files, (C, old, new)) == f"error {C}"
+
+
 def test_a_patch_counts_in_its_overlay():
     patch = (
         "patches:\n- target: {kind: Service}\n  patch: |\n    - {op: replace, path: /spec/selector/app, value: buses}\n"

@@ -120,7 +120,7 @@ def _stated_binds(server: Server) -> dict[tuple[str, int], tuple[Setting, bool]]
             continue
         address = read_address(setting.value, TOP)
         is_any = address.host in ANY_HOST
-        if address.port in key_table().ports and (is_any or is_loopback(address.host)):
+        if address.port and address.port in key_table().ports and (is_any or is_loopback(address.host)):
             binds[setting.key, address.port] = setting, not is_any
     return binds
 

@@ -60,11 +60,8 @@ class EditedService(NamedTuple):
         site = broker.new.site
         for other in site.objects.selected_by(service):
             is_new = broker.old.site.objects.workload_named(other.name, other.namespace) is None
-            if (
-                is_new
-                or not broker.old.is_known_broker
-                or any(server.workload is other for server in site.servers.values())
-            ):
+            runs_broker = any(server.broker and server.workload is other for server in site.servers.values())
+            if is_new or runs_broker or not broker.old.is_known_broker:
                 return  # A proxy or another broker takes over.
         if not site.objects.selected_by(service) and broker.change.labels_other_pods(service.selector.values(), site):
             return
@@ -77,10 +74,10 @@ class EditedService(NamedTuple):
         broken = broker.alone(
             message, "make the selector match the labels and the namespace of the broker's pods", edit
         )
-        other, label = (workload.place, "the broker")
+        cited, label = workload.place, "the broker"
         if edit in workload.label_places:
-            other, label = service.selector_places[0], "the selector"
-        yield broken._replace(other=other, other_label=label, places=[*broken.places, *places])
+            cited, label = service.selector_places[0], "the selector"
+        yield broken._replace(other=cited, other_label=label, places=[*broken.places, *places])
 
     def _lost_target(self, port: int) -> BrokenConnection | None:
         (service, workload), broker = self.new, self.broker
