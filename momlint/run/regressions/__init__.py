@@ -58,7 +58,9 @@ def _add_suppressions(own: FileResult, revisions: Revisions, results: Sequence[F
     read = {file for result in results for file in result.suppressions}
     for finding in own.findings:
         text = None if finding.file in read or finding.code in CHANGE_RULES else revisions.new.text_of(finding.file)
-        for comment in suppressions_of(text, ("#",)) if text else ():
+        if text is None:
+            continue
+        for comment in suppressions_of(text, ("#",)):
             if comment.target == finding.span.start.line:
                 codes = tuple(map(options.selector_named, comment.codes))
                 own.suppressions.setdefault(finding.file, []).append((comment.target, codes, comment.span))

@@ -277,8 +277,10 @@ def _dialled_by_routes(broker: Broker) -> Iterator[Sequence[Address]]:
     """Yield the addresses of each end of a broker's routes. A link needs only one of them."""
     ends = (end for route in broker.routes for end in (route.local, route.remote))
     yield from dict.fromkeys(end.addresses for end in ends if end.addresses)
+    if not broker.shares_nodes:
+        return
     # The nodes of a mirror are the clusters that it dials.
-    for node in broker.nodes if broker.shares_nodes else ():
+    for node in broker.nodes:
         servers = [(server, *server.rpartition(":")[::2]) for server in sorted(node.hosts)]
         if addresses := [Address(text, host, int(port), node.at) for text, host, port in servers if port.isdecimal()]:
             yield addresses

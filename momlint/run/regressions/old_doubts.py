@@ -48,9 +48,11 @@ def raise_regressions(revisions: Revisions, results: Sequence[FileResult]) -> No
     for result in results:
         if any(finding.doubts for finding in result.findings):
             doubted[result.name, result.inputs].append(result)
+    if not doubted:
+        return
     # The edited files and the folders around them, each with those files.
     edited_below: dict[str, list[str]] = defaultdict(list)
-    for file in revisions.edited if doubted else ():
+    for file in revisions.edited:
         for path in enclosing_paths(file):
             edited_below[path].append(file)
     for unit in revisions.new.units:

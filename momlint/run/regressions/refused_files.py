@@ -109,7 +109,7 @@ def refused_projects(revisions: Revisions, reported: Collection[str | None]) -> 
 def hide_gaps(results: Sequence[FileResult], refusals: Sequence[Problem]) -> None:
     """Hide the notes that the `refusals` replace."""
     files = {problem.file for problem in refusals}
-    for result in results if files else ():
+    for result in results:
         for position, finding in enumerate(result.findings):
             if finding.code == "MOM816" and finding.file in files and refusal_in(finding.phrase):
                 result.findings[position] = replace(finding, is_hidden=True)
