@@ -83,7 +83,9 @@ def stopped_brokers(finding: Finding) -> Iterator[str]:
 
 def _callers_in(finding: Finding) -> Iterator[tuple[object, str]]:
     """Yield the client of a finding with each name in its message, which include the broker or its host."""
-    for part in phrases_in(finding.phrase) if "client" in finding.data else ():
+    if "client" not in finding.data:
+        return
+    for part in phrases_in(finding.phrase):
         yield from ((finding.data["client"], name) for name in fields_of(part).values() if isinstance(name, str))
 
 
