@@ -3,11 +3,13 @@
     python -m bench.bench_driver tables [--brokers 1000] [--engine auto] [--no-serial]
     python -m bench.bench_driver edges [--edges 100000]
     python -m bench.bench_driver budgets [--brokers 100] [--topics 4000]
+    python -m bench.bench_driver shops [--size 10]
 
 `tables` plans a topology with three links per broker on Spark, with a colour for each link. It then checks the tables
 in one process and on Spark. `edges` checks a fleet of Mosquitto brokers in the same two ways. `budgets`
-checks a torus of brokers whose topics have latency and hop budgets, under two failed links. The last line gives the
-driver's CPU time as a share of the serial check's, and of all Python processes of the check on Spark.
+checks a torus of brokers whose topics have latency and hop budgets, under two failed links. `shops` checks that
+estate of `bench_estates`. The last line gives the driver's CPU time as a share of the serial check's, and of all
+Python processes of the check on Spark.
 
 The driver is the momlint process with its Python children. Local Spark has one Java process, which serves both the
 driver and the workers, so it has its own columns. Memory is the sum of the peak resident sizes. The benchmark needs
@@ -34,6 +36,7 @@ import networkx as nx
 import yaml
 
 from bench.bench_condense import regular_topology
+from bench.bench_estates import estate_text
 from bench.bench_folder import ROOT
 from bench.bench_plan import topology_text
 from bench.edge_fleets import write_fleet
@@ -107,10 +110,11 @@ def measure(title: str, arguments: list[str], folder: Path) -> Run:
 def main() -> None:
     """Run the benchmark and print its table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("work", choices=("tables", "edges", "budgets"))
+    parser.add_argument("work", choices=("tables", "edges", "budgets", "shops"))
     parser.add_argument("--brokers", type=int, help="by default 1000 for `tables`, and 100 for `budgets`")
     parser.add_argument("--topics", type=int, default=4000)
     parser.add_argument("--edges", type=int, default=100_000)
+    parser.add_argument("--size", type=float, default=10, help="the multiple of the number of shops")
     parser.add_argument("--engine", default="auto")
     parser.add_argument("--master", default="local[2]")
     parser.add_argument("--no-serial", action="store_true", help="omit the check in one process")
@@ -125,6 +129,8 @@ def main() -> None:
         elif options.work == "budgets":
             topology = torus_with_budgets(options.brokers or 100, options.topics)
             (folder / target).write_text(yaml.safe_dump(topology, sort_keys=False, default_flow_style=None))
+        elif options.work == "shops":
+            (folder / target).write_text(estate_text("shops", options.size))
         else:
             write_fleet(folder / target, options.edges)
         check = ["check", target, "--engine", options.engine, "--timeout", "3600", "--format", "json"]

@@ -108,7 +108,7 @@ class EditedInput:
             and (finding.severity is not Severity.NOTE or finding.code.startswith(_BREAKING))
         )
 
-    @property
+    @cached_property
     def brokers(self) -> set[str]:
         """Return the configured brokers. An edit that removes one would also remove its requirements."""
         topologies = (loaded.topology for loaded in self.opened.topologies if loaded.topology is not None)

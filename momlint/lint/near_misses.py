@@ -9,7 +9,7 @@ import re
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache
 from itertools import accumulate
 from typing import Final, Literal, NamedTuple, TypeAlias
 
@@ -237,6 +237,7 @@ def _is_typo(old: str, new: str) -> bool:
     return not differ_in_number(old, new) and is_near(old, new, 1 if len(new) < 8 else 2)
 
 
+@lru_cache(maxsize=1 << 16)  # The matches of a shared entry compare the same words.
 def _resembles(old: str, new: str) -> bool:
     """Return whether `old` could be a misspelling of `new`. A compound may differ only in its separators."""
     if old == new or len(new) < _SHORTEST or old.isdigit():

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import functools
 import os
-from collections.abc import Sequence
+import weakref
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -128,9 +129,12 @@ class Z3Session:
             settings["phase"] = "always_true"
         self._solver.set(**settings)
         load_script(self._solver, text)
+        #: The latest solution, as long as the caller holds it.
+        self._latest: Callable[[], Z3Model | None] = lambda: None
 
     def find(self, also: Formula | None = None) -> Z3Model | None:
         """Return a solution under an optional extra assumption, or None if there is none. May raise `GaveUp`."""
+        self._keep_latest()
         if also is None:
             return self._find()
         literals = _literals(also)
@@ -140,18 +144,26 @@ class Z3Session:
         self._solver.push()
         try:
             self.require(also)
-            return self._find()
+            solution = self._find()
+            self._keep_latest()
+            return solution
         finally:
             self._solver.pop()
 
     def require(self, formula: Formula) -> None:
         """Assert the formula for all later queries."""
+        self._keep_latest()
         new_terms: list[Any] = []
         context = self._ctx.ref()
         term = self._term(formula, new_terms)
         self._z3.Z3_solver_assert(context, self._solver.solver, term)
         for new_term in new_terms:
             self._library.Z3_dec_ref(context, new_term)
+
+    def _keep_latest(self) -> None:
+        """Read the latest solution before the solver changes, if the caller may still use it."""
+        if (latest := self._latest()) is not None:
+            latest.read()
 
     def symbol(self, name: str) -> tuple[Any, Any, Any]:
         """Return the term, declaration and negation of a Boolean."""
@@ -179,7 +191,9 @@ class Z3Session:
         check = partial(self._z3.Z3_solver_check_assumptions, *handles, len(assumed), array)
         answer = before_deadline(self._limits, check, partial(self._z3.Z3_solver_interrupt, *handles))
         if answer == self._z3.Z3_L_TRUE:
-            return Z3Model(self, self._solver.model())
+            solution = Z3Model(self, self._solver.model)
+            self._latest = weakref.ref(solution)
+            return solution
         if answer == self._z3.Z3_L_FALSE:
             return None
         reason = self._solver.reason_unknown()
@@ -223,12 +237,19 @@ def _literals(formula: Formula) -> list[str | No] | None:
 
 
 class Z3Model:
-    """A `momlint.solving.session.SolverModel` that wraps a z3 model."""
+    """A `momlint.solving.session.SolverModel`. It reads z3's model on demand, which can take longer than solving."""
 
-    def __init__(self, session: Z3Session, model: Any) -> None:
+    def __init__(self, session: Z3Session, read: Callable[[], Any]) -> None:
         self._session = session
-        self._model = model
+        self._read = read
+        self._model: Any = None
+
+    def read(self) -> Any:
+        """Return z3's model."""
+        if self._model is None:
+            self._model = self._read()
+        return self._model
 
     def true(self, names: Sequence[str]) -> list[int]:
         """Return the ascending indices of the Booleans in `names` that are true."""
-        return self._session.true(self._model, names)
+        return self._session.true(self.read(), names)

@@ -40,6 +40,8 @@ if TYPE_CHECKING:
 
     from momlint.analysers.bridged.failure_search.screening import Risks, Screening
     from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
+    from momlint.analysers.bridged.matching.patterns import Constrained
+    from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
     from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
     from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
     from momlint.analysers.routed.budgets.failures import Failure, Route
@@ -96,6 +98,22 @@ class Parts:
         if seconds < self._least or len(shards) < 2:
             return None
         return search_shards(self._runner, searcher, shards, seconds)
+
+    def publications(
+        self, coverage: PublicationCoverage, topics: Sequence[Constrained], seconds: float
+    ) -> Sequence[str] | None:
+        """Follow the declared publications of a bridged topology in parallel. A lost block leaves all to the caller."""
+        from momlint.workers.topics import FollowPublications
+
+        if seconds < self._least or len(topics) < 2:
+            return None
+        count = min(len(topics), self._part_count(seconds))
+        blocks = [
+            topics[len(topics) * number // count : len(topics) * (number + 1) // count] for number in range(count)
+        ]
+        results = self._runner.run(FollowPublications(coverage, blocks), [seconds / count] * count)
+        parts = [result.part for result in results if result.part is not None]
+        return parts if len(parts) == count else None
 
     def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ColourResult] | None:
         """Check the colours of a bridged topology from number `first` in parallel."""

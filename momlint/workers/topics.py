@@ -1,7 +1,7 @@
 """Distribute the work on one bridged topology over a runner.
 
-There are four jobs: searching shards of topic patterns, screening the tolerated failures with the solver, checking
-colours and tolerated failures, and checking the failures that stop a store (*trials*).
+The jobs search shards of topic patterns, follow the declared publications, screen the tolerated failures with the
+solver, check colours and tolerated failures, and check the failures that stop a store (*trials*).
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from typing import Any, ClassVar
 from momlint.analysers.bridged.analyser import SECONDS
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningTask
 from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
+from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge
+from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.bridged.propagation.plain_results import PlainResults
 from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
 from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
@@ -78,6 +80,40 @@ class SearchTopics(Work[Searched]):
     def undecided(self, unit: int, fault: UnitFault) -> Searched:
         """Return the fault's reason."""
         return Searched(undecided=fault.reason)
+
+
+@dataclass(frozen=True, slots=True)
+class Covered:
+    """The result of `PublicationCoverage.part`. None leaves the topics to the driver."""
+
+    part: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class FollowPublications(Work[Covered]):
+    """Follows the declared publications of a bridged topology. Unit i follows the topics in ``blocks[i]``."""
+
+    coverage: PublicationCoverage
+    blocks: Sequence[Sequence[Constrained]]
+    result_type: ClassVar[type[Any]] = Covered
+    sharded_by: ClassVar[str] = "topic"
+
+    @property
+    def units(self) -> int:
+        """Return the number of blocks."""
+        return len(self.blocks)
+
+    def run(self, unit: int) -> Covered:
+        """Follow one block."""
+        try:
+            with collector_paused():
+                return Covered(self.coverage.part(self.blocks[unit]))
+        except (TooLarge, ReplayError):
+            return Covered()  # The driver gets the same error, and reports it.
+
+    def undecided(self, unit: int, fault: UnitFault) -> Covered:
+        """Leave the topics to the driver."""
+        return Covered()
 
 
 @dataclass(frozen=True, slots=True)

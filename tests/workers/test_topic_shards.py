@@ -20,6 +20,7 @@ from momlint.analysers.bridged.fault_tolerance.failures import ColourResult
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.scenarios import Scenario
+from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.interface import EngineChoice, FleetServices
 from momlint.base.access import Access
 from momlint.inputs.opening import open_bytes
@@ -30,13 +31,15 @@ from momlint.workers import ShardLimits
 from momlint.workers.processes import Processes
 from momlint.workers.reading import ReadFiles
 from momlint.workers.spread import Parts
-from momlint.workers.topics import CheckColours, ScreenFailures, SearchTopics
+from momlint.workers.topics import CheckColours, FollowPublications, ScreenFailures, SearchTopics
 from momlint.workers.work import Runner, UnitFault, Work
 from tests.analysers.bridged.estates import random_estate
+from tests.analysers.bridged.requirements.comparison import disagreements
+from tests.analysers.bridged.requirements.expected import expected_of
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.layers import layered
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
-from tests.support.budget import examples
+from tests.support.budget import ALL, examples
 from tests.support.checking import check_files, lint_files
 from tests.workers.gated import Watching
 from tests.workers.reports import rendered
@@ -125,7 +128,11 @@ class Copying:
         self.is_running = False
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
-        copy = pickle.loads(pickle.dumps(work)) if isinstance(work, (CheckColours, ScreenFailures)) else work
+        copy = (
+            pickle.loads(pickle.dumps(work))
+            if isinstance(work, (CheckColours, FollowPublications, ScreenFailures))
+            else work
+        )
         self.is_running = True
         results = [copy.run(unit) for unit in reversed(range(work.units))]
         self.is_running = False
@@ -184,6 +191,31 @@ def test_the_failures_that_the_solver_selects_give_the_serial_report(
     file.write_text(estate_text("weather", 0.04, has_mistake=True))
     assert checked(file, runner, "auto").findings == checked(file, None, "auto").findings
     assert any(preview.violations for preview in runner.previews if preview)
+
+
+def test_publications_in_blocks_give_the_serial_report_and_agree_with_the_walker(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
+    runner, count, follow = Watching(Copying()), 2_000 if ALL else 20, PublicationCoverage.__init__
+
+    def in_blocks(coverage: PublicationCoverage, relay: Any, cross_check: Any = None, _: Any = None) -> None:
+        follow(coverage, relay, cross_check, Parts(runner, least=0))
+
+    for seed in range(count):
+        deployment = replace(hubs_with_leaves(Random(seed)), tolerate={}, colours={}, takeover={})
+        if seed % 2:  # Plain entries are checked as subscriptions, which need the publications.
+            entries = tuple(replace(entry, never=(), max_hops=None) for entry in deployment.entries)
+            deployment = replace(deployment, entries=entries)
+        file = write(deployment, tmp_path)
+        engine: EngineChoice = "graph" if seed % 10 > 1 else "auto"
+        serial = checked(file, None, engine)
+        with monkeypatch.context() as patch:
+            patch.setattr(PublicationCoverage, "__init__", in_blocks)
+            distributed = checked(file, None, engine)
+            assert not disagreements(deployment, expected_of(deployment), tmp_path, "graph"), seed
+        assert (distributed.findings, distributed.proof) == (serial.findings, serial.proof), seed
+    assert len(runner.jobs) > count
 
 
 def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool) -> None:

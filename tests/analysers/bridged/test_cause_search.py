@@ -1,7 +1,21 @@
-"""Tests that the search for the cause of a lost message does little work in a fleet whose bridges add prefixes."""
+"""Tests that the search for the cause of a lost message does little work in a large fleet."""
 
+import json
+from collections import Counter
+from random import Random
+
+import pytest
+
+from bench.bench_estates import estate_text
+from momlint.analysers.bridged.deliveries import repairs
+from momlint.analysers.bridged.deliveries.alike_causes import AlikeCauses
 from momlint.analysers.bridged.deliveries.repairs import RepairSearch
+from momlint.analysers.bridged.matching.patterns import TopicSets, exactly
+from momlint.analysers.bridged.model.form import Need, relay_of
+from tests.analysers.bridged.engines import topology_of
+from tests.analysers.bridged.estates import random_estate
 from tests.lint.deployments import OPEN, topology
+from tests.support.budget import ALL
 from tests.support.repositories import check, write
 
 SITES = 14
@@ -28,3 +42,52 @@ def test_the_search_takes_no_detour_through_other_sites(tmp_path, monkeypatch):
     write(files, tmp_path)
     assert check(str(tmp_path)).verdict.status == "failed"
     assert expanded
+
+
+def counting_searches(monkeypatch):
+    """Return a counter of the runs of each `RepairSearch`."""
+    runs, run = Counter(), RepairSearch.run
+    monkeypatch.setattr(RepairSearch, "run", lambda search, *given: runs.update([search]) or run(search, *given))
+    return runs
+
+
+@pytest.mark.slow
+def test_the_number_of_searches_does_not_grow_with_the_leaves(tmp_path, monkeypatch):
+    monkeypatch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
+    runs, totals = counting_searches(monkeypatch), []
+    for size in (0.02, 0.04):
+        write({"topology.yaml": estate_text("shops", size, has_mistake=True)}, tmp_path)
+        assert check(str(tmp_path)).verdict.status == "failed"
+        totals.append(runs.total())
+        runs.clear()
+    assert totals[0] == totals[1]
+
+
+@pytest.mark.slow
+def test_one_search_for_many_messages_gives_the_changes_and_steps_of_each(monkeypatch):
+    monkeypatch.setattr(repairs, "_MAX_ALIKE", 0)
+    runs, count, shared = counting_searches(monkeypatch), 2_000 if ALL else 60, 0
+    for seed in range(count):
+        rng = Random(seed)
+        estate = random_estate(rng)
+        estate["routing"]["guard"] |= rng.choice([{}, {"visited": "broker"}, {"split_horizon": "link"}])
+        for link in estate["links"]:
+            if "topics" in link:
+                link["topics"] = [
+                    {key: entry[key] for key in entry.keys() - {"add", "strip"}} for entry in link["topics"]
+                ]
+        if rng.random() < 0.3:
+            estate["links"] = [link for link in estate["links"] if not link.get("to", "").startswith("e")]
+        relay = relay_of(topology_of(json.dumps(estate)))
+        each, once = (RepairSearch(relay, TopicSets(relay.language), skips_leaves=True) for _ in range(2))
+        each.leaves = once.leaves = {broker for broker, name in enumerate(relay.names) if name.startswith("e")}
+        alike = AlikeCauses(once)
+        for number in range(len(once.leaves)):
+            leaf, hub = relay.numbers[f"e{number}"], relay.numbers["h1"]
+            for origin, target in ((leaf, hub), (hub, leaf), (leaf, relay.numbers["e0"])):
+                for topic in (("up", str(number), "a"), ("dn", str(number), "b"), ("other", str(number))):
+                    needs = [Need(target, exactly(topic), "entry", relay.topology.place, required=True)]
+                    assert alike.run(origin, topic, needs) == each.run(origin, topic, needs), seed
+                    assert (once.spent, once.is_exhaustive) == (each.spent, each.is_exhaustive), seed
+        shared += runs[once] < runs[each]
+    assert shared > count / 2

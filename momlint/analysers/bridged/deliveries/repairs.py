@@ -146,20 +146,35 @@ class RepairSearch:
         #: Whether the latest `run` ended before any limit.
         self.is_exhaustive = True
         self._budget = _BASE_STEPS + _STEPS_PER_ARC * len(relay.arcs)
-        self._spent = self._stop_at = 0
+        #: The steps of all runs so far.
+        self.spent = 0
+        self._stop_at = 0
 
     def run(self, origin: int, topic: Tokens, needs: Sequence[Need]) -> dict[Need, tuple[DeliveryChange, ...]]:
         """Return the changes for each subscription, as `repairs` does."""
-        # Leave half of the steps for later messages.
-        least = _MIN_STEPS_WITH_SELECTORS if self.relay.topology.is_expanded else _MIN_STEPS
-        self._stop_at = self._spent + max((self._budget - self._spent) // 2, least + len(self.relay.arcs))
-        self.is_exhaustive, before = False, self._spent
+        self._stop_at = self.spent + self._allowance
+        self.is_exhaustive, before = False, self.spent
         changes_by_need: dict[Need, tuple[DeliveryChange, ...]] = {}
         with suppress(TooLarge):
             with_timer_paused(lambda: self._search(origin, topic, needs, changes_by_need))
             self.is_exhaustive = True
-        add_steps(self._spent - before)
+        add_steps(self.spent - before)
         return changes_by_need
+
+    @property
+    def _allowance(self) -> int:
+        """Return the steps of the next run. Half of the rest stays for later messages."""
+        least = _MIN_STEPS_WITH_SELECTORS if self.relay.topology.is_expanded else _MIN_STEPS
+        return max((self._budget - self.spent) // 2, least + len(self.relay.arcs))
+
+    def charge(self, steps: int) -> bool:
+        """Count a run whose result is known, and return True. Return False if a run may not take so many steps."""
+        if steps > self._allowance:
+            return False
+        self.spent += steps
+        self.is_exhaustive = True
+        add_steps(steps)
+        return True
 
     def are_linked(self, first: int, second: int) -> bool:
         """Return whether links join two brokers, whatever their directions and filters."""
@@ -219,10 +234,10 @@ class RepairSearch:
             if at.hops >= self.longest or is_repeat or (at.broker in self.leaves and at is not start):
                 continue
             connections.add(at.connection)
-            if self._spent > self._stop_at:
+            if self.spent > self._stop_at:
                 raise TooLarge
             for step in self._steps(at, targets):
-                self._spent += _STEPS_PER_HOP
+                self.spent += _STEPS_PER_HOP
                 weight = sum(_WEIGHTS[change.kind] for change in step.changes)
                 total = cost[0] + len(step.changes), cost[1] + weight, cost[2] + 1
                 if step.after not in done and total < best.get(step.after, unreached):
@@ -232,7 +247,11 @@ class RepairSearch:
                     heapq.heappush(waiting, (total, count, step.after))
 
     def _meets(self, pattern: Pattern | None, topic: Tokens) -> bool:
-        self._spent += 1
+        self.spent += 1
+        return self.matches(pattern, topic)
+
+    def matches(self, pattern: Pattern | None, topic: Tokens) -> bool:
+        """Return whether a filter matches a topic. This counts no step."""
         if pattern is None:
             return True
         constraint = self.wholes.get(pattern)
@@ -367,7 +386,7 @@ class RepairSearch:
         for broker, name, links_left in waiting:
             if broker == sender or links_left <= ranges.get((broker, name), 0):
                 continue
-            if len(ranges) > MAX_COPIES + len(relay.names) or self._spent > self._stop_at:
+            if len(ranges) > MAX_COPIES + len(relay.names) or self.spent > self._stop_at:
                 raise TooLarge
             ranges[broker, name] = links_left
             needs = relay.wanted_at.get(broker, ())

@@ -13,6 +13,7 @@ from functools import partial
 from itertools import islice
 
 from momlint.analysers.bridged.deliveries import reach
+from momlint.analysers.bridged.deliveries.alike_causes import AlikeCauses
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client, stopped_client_drafts
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Lost, Trip
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairSearch
@@ -80,9 +81,10 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
     messages = _sample_messages(lost)
     is_large = outcomes.size > REDUCE_FROM or len(relay.names) > _MAX_DETOUR_BROKERS
     search = RepairSearch(relay, sets, skips_leaves=is_large)
+    searches = AlikeCauses(search)
     for (source, topic), losses in islice(messages.items(), None if relay.topology.is_expanded else MAX_CLASSES):
         options = [_needs(relay, sets, loss, source) for loss, _ in losses]
-        changes = search.run(source, topic, [need for needs in options for need in needs])
+        changes = searches.run(source, topic, [need for needs in options for need in needs])
         is_cut_short = not search.is_exhaustive
         for (loss, others), needs in zip(losses, options, strict=True):
             need = min(needs, key=lambda need: _cost(changes.get(need)), default=None)

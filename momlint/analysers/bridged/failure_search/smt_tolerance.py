@@ -229,7 +229,7 @@ def _limits_of(model: FailureModel, case: ToleratedCase) -> list[tuple[list[str]
 
 
 class FailureWitness(NamedTuple):
-    """A tolerated failure, and the names of some goals that hold under it."""
+    """A tolerated failure, and the names of some goals that hold under it. See `goals_under` if there are none."""
 
     scenario: Scenario
     goals: list[str]
@@ -281,16 +281,22 @@ class FailureSearch:
         position = self._names[budget].index(self._model.variables[witness.scenario.failed[0]]) + 1
         if position == len(self._names[budget]):
             return None
-        model = self.session.find(Every([*self._with_counts(counts), self._names[budget][position]]))
-        if model is None:
+        # Reading the goals from the model would take several times as long as this query.
+        if self.session.find(Every([*self._with_counts(counts), self._names[budget][position]])) is None:
             return None
-        scenario = Scenario(self._model.relay, (self._model.budgets[budget].units[position],))
-        return FailureWitness(scenario, [self._goals[number] for number in model.true(self._goals)])
+        return FailureWitness(Scenario(self._model.relay, (self._model.budgets[budget].units[position],)), [])
 
     def holds(self, goal: str, scenario: Scenario) -> bool:
         """Return whether a goal can hold under a failure."""
-        literals = [name if unit in scenario.failed else No(name) for unit, name in self._model.variables.items()]
-        return self.session.find(Every([goal, *literals])) is not None
+        return self.session.find(Every([goal, *self._literals(scenario)])) is not None
+
+    def goals_under(self, scenario: Scenario) -> list[str]:
+        """Return the names of some goals that hold under a failure."""
+        model = self.session.find(Every(self._literals(scenario)))
+        return [] if model is None else [self._goals[number] for number in model.true(self._goals)]
+
+    def _literals(self, scenario: Scenario) -> list[Formula]:
+        return [name if unit in scenario.failed else No(name) for unit, name in self._model.variables.items()]
 
     def _all_counts(self) -> Iterator[_Counts]:
         """Yield the tolerated numbers of failures, fewest first."""

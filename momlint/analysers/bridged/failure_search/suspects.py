@@ -8,6 +8,7 @@ narrowed to what is still unknown. If there is no query, every failure is a susp
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import suppress
 from functools import partial
 
 from momlint.analysers.bridged.failure_search.queries import (
@@ -48,8 +49,8 @@ class Suspects:
         self._outcomes = outcomes
         self._question = question
         self._spread = spread
-        #: What the solver claims about the latest suspect.
-        self._claimed: list[ViolationGoal] = []
+        #: The names of the goals that the solver claims for the latest suspect.
+        self._claimed: list[str] = []
         self._names: dict[ViolationGoal, str] = {}
         self._settled: set[ViolationGoal] = set()
         self._required: dict[Formula, None] = {}
@@ -88,9 +89,8 @@ class Suspects:
         self._search = FailureSearch(query, self._outcomes.cross_check.open_search)
         if self._question.known is not None:
             self.know(self._question.known)
-        goals = {name: goal for goal, name in self._names.items()}
-        for scenario, names in self._search.witnesses():
-            self._claimed = [goals[name] for name in names]
+        for scenario, claimed in self._search.witnesses():
+            self._claimed = claimed
             self.may_have_faults = bool(query.copies) and self._search.holds("fault", scenario)
             self._yielded.append(scenario)
             yield scenario
@@ -111,7 +111,11 @@ class Suspects:
     def confirm(self, scenario: Scenario, violations: Violations, undecided: Collection[str]) -> None:
         """Raise `ReplayError` unless the latest suspect has the violations that the solver claims."""
         overdue = self._outcomes.limits.overdue
-        for goal in self._claimed:
+        claimed = set(self._claimed)
+        if self._search is not None and self._names and not (claimed or violations):
+            with suppress(GaveUp):  # The search meets the same limit next, and handles it.
+                claimed.update(self._search.goals_under(scenario))
+        for goal in (goal for goal, name in self._names.items() if name in claimed):
             is_decided = goal.key not in undecided and goal.key not in overdue
             if goal.is_exact and is_decided and not goal.is_among(violations):
                 failure = f"{scenario.words} {scenario.verb}"
@@ -121,7 +125,10 @@ class Suspects:
         """Return whether the latest suspect, which has some `violations`, reaches a goal in any solver model."""
         if self._search is None or not goal.is_among(violations):
             return False
-        return goal.subject is None or self._search.holds(self._names[goal], self._yielded[-1])
+        try:
+            return goal.subject is None or self._search.holds(self._names[goal], self._yielded[-1])
+        except GaveUp:
+            return False
 
     def settle(self, is_settled: Callable[[ViolationGoal], bool]) -> None:
         """Stop looking for some goals, and for those of the overdue requirements."""

@@ -52,11 +52,11 @@ class ScenarioPreview(NamedTuple):
 def counting_apart(outcomes: Outcomes) -> Iterator[Queries]:
     """Count the queries of a block by themselves, and leave the totals unchanged."""
     totals = outcomes.queries
-    outcomes.queries = outcomes.cross_check.queries = Queries()
     try:
-        yield outcomes.queries
+        with outcomes.cross_check.counting_apart() as outcomes.queries:
+            yield outcomes.queries
     finally:
-        outcomes.queries = outcomes.cross_check.queries = totals
+        outcomes.queries = totals
 
 
 def _added(before: Faults, after: Faults) -> frozenset[str]:

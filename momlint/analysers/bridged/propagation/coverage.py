@@ -2,15 +2,22 @@
 
 An origin is a publishing broker, and a set of origins is an integer with one bit per broker. The senders of a class are
 the origins that forward it or subscribe to it. A `Need` is a subscription or a publication.
+
+The first class cuts off the topics of each publication. Workers can follow those independently, and the driver joins
+their results in order.
 """
 
 from __future__ import annotations
 
+import base64
+import copy
+import pickle
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import reduce
+from contextlib import nullcontext
+from functools import partial, reduce
 from operator import or_
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, Protocol, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, whole
 from momlint.analysers.bridged.model.form import Need, Relay
@@ -18,10 +25,13 @@ from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, ov
 from momlint.analysers.bridged.search.arrivals import Arrivals, Leaves, bit_set, members_of
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.search.scope import FilterIndex
-from momlint.analysers.bridged.solver.cross_check import CrossCheck
+from momlint.analysers.bridged.solver.cross_check import CrossCheck, Queries
+from momlint.base.clock import with_timer_paused
 
 __all__ = ["CoverageGap", "Deliveries", "Expectation", "PublicationCoverage", "bit_set", "members_of"]
 
+#: The CPU seconds of a topic class, for the decision to use workers.
+_SECONDS_PER_CLASS = 0.0005
 #: Maps the index of a subscription to a set of publishing brokers.
 Deliveries: TypeAlias = dict[int, int]
 
@@ -49,6 +59,31 @@ class _Publication(NamedTuple):
     broker: int
 
 
+class _Part(NamedTuple):
+    """The results for some topics. A pickled pattern has a new identity, so `served` and `heard` use indices."""
+
+    expected: dict[int, int]
+    gaps: dict[int, list[CoverageGap]]
+    served: list[int]
+    heard: dict[int, int]
+    classes: list[TopicClass]
+    expectations: list[Expectation]
+    has_aliases: bool
+    shortened: set[int]
+    looped: int
+    queries: Queries | None
+
+
+class CoverageSpread(Protocol):
+    """Distributes the topics of the declared publications over workers."""
+
+    def publications(
+        self, coverage: PublicationCoverage, topics: Sequence[Constrained], seconds: float
+    ) -> Sequence[str] | None:
+        """Return `PublicationCoverage.part` for consecutive blocks of `topics`, or None to follow them locally."""
+        ...
+
+
 class PublicationCoverage:
     """Where the declared publications arrive. Subscriptions are indices into `Relay.wanted`. Raises `TooLarge`.
 
@@ -61,14 +96,10 @@ class PublicationCoverage:
     - `expectations`: the classes that must reach a subscription.
     """
 
-    def __init__(self, relay: Relay, cross_check: CrossCheck | None = None) -> None:
-        self.expected: dict[int, int] = defaultdict(int)
-        self.gaps: dict[int, list[CoverageGap]] = defaultdict(list)
-        self.served: set[Need] = set()
-        self.heard: dict[Pattern, int] = defaultdict(int)
-        self.classes: list[TopicClass] = []
-        self.expectations: list[Expectation] = []
-        self.has_aliases = False
+    def __init__(
+        self, relay: Relay, cross_check: CrossCheck | None = None, spread: CoverageSpread | None = None
+    ) -> None:
+        self._clear()
         self.scope = FilterIndex(relay)
         self.scope.skip_dead_ends(range(len(relay.arcs)))
         self._relay = relay
@@ -80,8 +111,73 @@ class PublicationCoverage:
         self._senders = PrefixIndex()
         self._publications = self._index_publications()
         self._published = PrefixIndex(prefix_of(publication.pattern) for publication in self._publications)
-        for topic_class in self._splitter.split(-1, [Constrained((), ())], self._senders.along):
-            self._add(topic_class)
+        classes = self._splitter.split(-1, [Constrained((), ())], self._senders.along)
+        first, parts = next(classes), None
+        if spread is not None:
+            topics, looped = self._splitter.waiting, self._splitter.looped
+            parts = with_timer_paused(partial(spread.publications, self, topics, len(topics) * _SECONDS_PER_CLASS))
+        self._add(first)
+        if parts is None:
+            for topic_class in classes:
+                self._add(topic_class)
+            return
+        for text in parts:
+            looped += self._join(pickle.loads(base64.b64decode(text)))
+            self._splitter.require_few(len(self.classes), looped)
+
+    def __getstate__(self) -> dict[str, object]:
+        """Omit the caches of the first class, which a `part` does not need."""
+        splitter = Classes(self._relay, self.scope)
+        return {**vars(self), "_splitter": splitter, "_sets": splitter.sets}
+
+    def _clear(self) -> None:
+        self.expected: dict[int, int] = defaultdict(int)
+        self.gaps: dict[int, list[CoverageGap]] = defaultdict(list)
+        self.served: set[Need] = set()
+        self.heard: dict[Pattern, int] = defaultdict(int)
+        self.classes: list[TopicClass] = []
+        self.expectations: list[Expectation] = []
+        self.has_aliases = False
+
+    def part(self, topics: Sequence[Constrained]) -> str:
+        """Follow some topics, and return the results pickled as text. Raises `TooLarge` or `ReplayError`."""
+        part = copy.copy(self)  # It has its own caches, see `__getstate__`.
+        part._clear()
+        with nullcontext() if self._cross_check is None else self._cross_check.counting_apart() as queries:
+            for topic_class in part._splitter.split(-1, topics, self._senders.along):
+                part._add(topic_class)
+                topic_class.known = {}
+        heard = {number: part.heard.get(entry.pattern, 0) for number, entry in enumerate(self._publications)}
+        result = _Part(
+            part.expected,
+            part.gaps,
+            [number for number, need in enumerate(self._relay.wanted) if need in part.served],
+            {number: origins for number, origins in heard.items() if origins},
+            part.classes,
+            part.expectations,
+            part.has_aliases,
+            self.scope.shortened,
+            part._splitter.looped,
+            queries,
+        )
+        return base64.b64encode(pickle.dumps(result)).decode()
+
+    def _join(self, part: _Part) -> int:
+        """Add the results for further topics, and return the number of their classes that only a loop tells apart."""
+        for number, origins in part.expected.items():
+            self.expected[number] |= origins
+        for number, gaps in part.gaps.items():
+            self.gaps[number] += gaps
+        for number, origins in part.heard.items():
+            self.heard[self._publications[number].pattern] |= origins
+        self.served.update(self._relay.wanted[number] for number in part.served)
+        self.classes += part.classes
+        self.expectations += part.expectations
+        self.has_aliases |= part.has_aliases
+        self.scope.shortened |= part.shortened
+        if self._cross_check is not None and part.queries is not None:
+            self._cross_check.queries.add(part.queries)
+        return part.looped
 
     def delivered(self) -> Deliveries:
         """Return the other brokers whose matching messages all reach each subscription."""

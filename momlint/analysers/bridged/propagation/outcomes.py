@@ -76,8 +76,10 @@ class Outcomes:
         self.cross_check = CrossCheck(self._engines, self.queries)
 
     def __getstate__(self) -> dict[str, object]:
-        """Omit `spread`, because a worker cannot distribute work."""
-        return {**vars(self), "spread": None}
+        """Omit `spread`, because a worker cannot distribute work, and `coverage`, which is large and seldom needed."""
+        state = {**vars(self), "spread": None}
+        state.pop("coverage", None)
+        return state
 
     def of(self, relay: Relay) -> Outcomes:
         """Return the outcomes of another topology, not yet computed, with the same engines and query counts."""
@@ -200,7 +202,7 @@ class Outcomes:
         if self.reduction is None or self.relay.publishes_anything or self.relay.asks:
             return None
         try:
-            coverage = PublicationCoverage(self.relay, self.cross_check)
+            coverage = PublicationCoverage(self.relay, self.cross_check, self.spread)
         except TooLarge:
             return None  # origins share no states if messages record the brokers that they visit
         self.applied["shared classes"] += 1

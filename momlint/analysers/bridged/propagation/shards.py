@@ -17,6 +17,7 @@ from typing import NamedTuple, Protocol
 from momlint.analysers.bridged.matching.patterns import TooLarge, TopicSets
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.ports import TopicFamily, renames
+from momlint.analysers.bridged.propagation.coverage import CoverageSpread
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TooManyRounds, TopicClass
 from momlint.analysers.bridged.search.graph import MAX_STATES, ClassOutcome, Guards, compute_outcome
 from momlint.analysers.bridged.search.scope import FilterIndex
@@ -64,7 +65,7 @@ class ShardResult:
     stopped_at_loops: bool = False
 
 
-class ShardSpread(Protocol):
+class ShardSpread(CoverageSpread, Protocol):
     """Distributes shards over workers."""
 
     def search(self, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> Sequence[ShardResult] | None:

@@ -103,6 +103,8 @@ class Classes:
         self._waiting: list[tuple[Constrained, dict[Constraint, bool]]] = []
         self._loops: set[tuple[tuple[int, int], ...]] = set()
         self._subscriptions: dict[int, PrefixIndex] = {}
+        #: The number of classes of the latest `split` that only a loop tells apart.
+        self.looped = 0
 
     @cached_property
     def _limits(self) -> _Limits:
@@ -141,7 +143,7 @@ class Classes:
 
         `sources` replaces `origin`: it returns the brokers from which to follow the class with a given prefix.
         """
-        count = looped = 0
+        count = self.looped = 0
         self._loops.clear()
         limits = self._limits
         for published in sets:
@@ -156,14 +158,23 @@ class Classes:
                 topic_class = TopicClass(origin, shape, example, known=known)
                 self._follow(topic_class, origins)
                 count += 1
-                looped += any(
+                self.looped += any(
                     topic.cut > limits.straight and topic_class.can_shrink(topic) for _, topic in topic_class.steps
                 )
-                if count > limits.classes:
-                    raise TooLarge
-                if looped > limits.looped_classes:
-                    raise TooManyRounds
+                self.require_few(count, self.looped)
                 yield topic_class
+
+    def require_few(self, count: int, looped: int) -> None:
+        """Raise `TooLarge` if some topics have too many classes, or too many `looped` ones."""
+        if count > self._limits.classes:
+            raise TooLarge
+        if looped > self._limits.looped_classes:
+            raise TooManyRounds
+
+    @property
+    def waiting(self) -> list[Constrained]:
+        """Return the sets of topics that a suspended `split` has cut off, in the order in which it would take them."""
+        return [topics for topics, _ in reversed(self._waiting)]
 
     def subscriptions(self, found: TopicClass, broker: int, topic: Rewritten) -> list[Need]:
         """Return the subscriptions at `broker` whose prefix can match the topic class."""

@@ -283,6 +283,15 @@ class CrossCheck:
         finally:
             self._copies = 1
 
+    @contextmanager
+    def counting_apart(self) -> Iterator[Queries]:
+        """Count the queries of a block by themselves, and leave the totals unchanged."""
+        totals, self.queries = self.queries, Queries()
+        try:
+            yield self.queries
+        finally:
+            self.queries = totals
+
     def skip(self, subject: str) -> None:
         """Count a query that has no solver encoding."""
         add_credit(self.queries.credits, [Property.DELIVERY, Property.FORBIDDEN_DELIVERY, Property.BUDGETS], BY_GRAPH)

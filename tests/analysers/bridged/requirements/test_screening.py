@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 
 import pytest
 
+from momlint.analysers.bridged.deliveries import requirement_findings
 from momlint.analysers.bridged.failure_search import screening, suspects
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening
 from momlint.analysers.bridged.fault_tolerance import survival
 from tests.analysers.bridged.requirements.comparison import disagreements
 from tests.analysers.bridged.requirements.expected import expected_of
+from tests.analysers.bridged.requirements.layers import layered
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
 
-SEEDS = range(2_000 if ALL else 20)
+SEEDS = range(3_000 if ALL else 24)
 
 
 def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -26,6 +29,7 @@ def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pyte
     monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
     monkeypatch.setattr(screening, "MANY_ALIKE", 2)
     monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+    monkeypatch.setattr(requirement_findings, "_MAX_DETOUR_BROKERS", 0)
     seen, in_one_process = Counter[str](), Screening.risks
 
     def divided(self: Screening, spread: None) -> Risks:
@@ -41,8 +45,10 @@ def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pyte
     monkeypatch.setattr(Screening, "risks", divided)
     for seed in SEEDS:
         monkeypatch.setattr(screening, "MAX_BLOCKS", 32 if seed % 2 else 2)
-        deployment = hubs_with_leaves(Random(seed))
+        # Only the layers have failures that close a cycle.
+        rng = Random(seed)
+        deployment = hubs_with_leaves(rng) if seed % 3 else replace(layered(rng), tolerate={"brokers": 2})
         expected = expected_of(deployment)
         assert not disagreements(deployment, expected, tmp_path, None), seed
-        seen["one differs"] += len(expected.violated) % 3 != 0
-    assert min(seen["at risk"], seen["safe"], seen["one differs"]) > len(SEEDS) / 10, seen
+        seen["one differs"] += seed % 3 != 0 and len(expected.violated) % 3 != 0
+    assert min(seen["at risk"], seen["safe"], seen["faults"], seen["one differs"]) >= len(SEEDS) / 20, seen
