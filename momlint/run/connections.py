@@ -69,7 +69,9 @@ class ConnectionCheck:
         from momlint.renames.connections.reporting import masked_sources, problem_of
         from momlint.renames.connections.rule import broken_connections
 
-        result, breaks = FileResult(), broken_connections(self._change(base))
+        result, found = FileResult(), broken_connections(self._change(base))
+        # A site may take its values from a sample, such as `.env.example`.
+        breaks = [broken for broken in found if self._is_deployed(plain_name(broken.edit.file))]
         for broken in breaks:
             add_problem(result, problem_of(broken), broken.edit.file, self._options)
         result.sources |= masked_sources(breaks, self._lines)

@@ -13,9 +13,10 @@ from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.revisions import Revision, labels_of, name_at
 from momlint.renames.connections.sites import Server, Site
 
-#: The doubts about an address in code, and about one in a list.
+#: The doubts about an address in code, one in a list, and one in the file of another environment.
 ONLY_CODE: Final = "the program does not use this value"
 ALTERNATIVE: Final = "another address in the list serves the client"
+OTHER_DEPLOYMENT: Final = "the file is meant for another deployment"
 
 
 class MentionPair(NamedTuple):

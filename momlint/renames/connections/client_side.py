@@ -15,6 +15,7 @@ from momlint.renames.connections.addresses import Setting
 from momlint.renames.connections.change import (
     ALTERNATIVE,
     ONLY_CODE,
+    OTHER_DEPLOYMENT,
     BrokenConnection,
     Change,
     MentionPair,
@@ -25,7 +26,7 @@ from momlint.renames.connections.edits import Place
 from momlint.renames.connections.logins import admits_anybody, logins_of
 from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.revisions import name_at
-from momlint.renames.connections.sites import Client, Server
+from momlint.renames.connections.sites import COMPOSE, Client, Server
 from momlint.renames.files import word_lists
 
 
@@ -96,7 +97,7 @@ class _EditedAddress:
                 return None
             doubt = "" if new.source == "variable" else "the service runs on the broker's machine"
         else:
-            if self._beside_broker(change.new.named(new)) or (new.client and new.host in new.client.stack.extra_hosts):
+            if self._beside_broker(change.new.named(new)) or change.new.is_alias(new):
                 return None
             is_renamed = label_of(new) != label_of(self._old)
             if is_renamed and (
@@ -107,7 +108,7 @@ class _EditedAddress:
                 return None
             if self._is_used(new.host, edit):
                 return None
-            doubt = self._namespace_doubt()
+            doubt = self._namespace_doubt() or self._lookup_doubt()
         keeper = self._keeper()
         if keeper is None:
             return None
@@ -168,6 +169,8 @@ class _EditedAddress:
             doubt = ONLY_CODE
         elif self._pair.alternatives:
             doubt = doubt or ALTERNATIVE
+        elif self._kept and all(self._change.new.is_for_other_deployment(self._new, kept.site) for kept in self._kept):
+            doubt = doubt or OTHER_DEPLOYMENT
         passwords = filter(None, (self._old.address.password, self._new.address.password))
         return BrokenConnection(
             message=message,
@@ -238,8 +241,10 @@ class _EditedAddress:
 
     def _is_external(self, mention: AddressMention) -> bool:
         host = mention.host
-        if "." not in host or is_loopback(host) or host.endswith((".svc", ".svc.cluster.local")):
+        if "." not in host or is_loopback(host):
             return ":" in host and not is_loopback(host)
+        if host.endswith((".svc", ".svc.cluster.local")):
+            return bool(self._kept) and all(server.site.platform == COMPOSE for server in self._kept)
         name, namespace = service_of(host, "")
         is_service = namespace in self._change.new.namespaces or (name == label_of(self._old) and self._is_slip())
         return not (self._change.new.named(mention) or (namespace and is_service))
@@ -251,10 +256,23 @@ class _EditedAddress:
             "" if namespace in known or self._is_slip() else f"another repository deploys the namespace `{namespace}`"
         )
 
+    def _lookup_doubt(self) -> str:
+        """Return a doubt if the change gives the client an external network or other name servers."""
+        old, new = (
+            _lookups(self._change.old.containers_of(self._old)),
+            _lookups(self._change.new.containers_of(self._new)),
+        )
+        return "" if new <= old else "something outside the project has that name"
+
     def _is_slip(self) -> bool:
         """Return whether the new namespace is a misspelling of the old one."""
         old, new = (service_of(mention.host, "")[1] for mention in (self._old, self._new))
         return bool(old and self._kept) and is_near(new, old, 1)
+
+
+def _lookups(clients: Sequence[Client]) -> set[str]:
+    memberships = filter(None, (client.stack.membership for client in clients))
+    return {name for membership in memberships for name in (*membership.external, membership.lookup_key) if name}
 
 
 def _shares_network(client: Client) -> bool:

@@ -43,6 +43,14 @@ def admits_anybody(server: Server) -> bool:
     return bool(lists) and all(users and users.admits_any_user for users in lists)
 
 
+def knows_all_users(server: Server) -> bool:
+    """Return whether a server's files show everybody who may log in."""
+    lists = [*map(server.users_at, server.client_listeners)]
+    return bool(lists) and all(
+        users and users.is_complete and not (users.has_unread_users or users.admits_any_user) for users in lists
+    )
+
+
 def _users(server: Server) -> Iterator[tuple[str, Login]]:
     if server.broker is None:
         return

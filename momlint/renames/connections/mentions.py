@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from momlint.renames.connections.sites import Client
 
 _VARIABLE: Final = re.compile(r"\b[A-Z][A-Z0-9_]{2,}\b")
+#: A value that the application looks up or decrypts, such as ``!secret mqtt`` or ``ENC(...)``.
+_REFERENCE: Final = re.compile(r"!\w+ |\$\w|[#%]?\{|ENC\(|(?:file|vault|env|secret)\w*:|/run/secrets/")
 #: The key of a setting such as ``Brokers log:9092``, and the space after it.
 _SPACED: Final = re.compile(r"(?m)^([ \t]*[A-Za-z][\w.]*)[ \t](?=[ \t]*\w\S*$)")
 
@@ -83,7 +85,7 @@ def setting_of(literal: scanning.Literal, place: Place, *, is_variable: bool = F
         place=place,
         group=literal.document,
         overridden_by=frozenset(map(variable_key, (key, *names))),
-        has_expression=bool(names),
+        has_expression=bool(names or _REFERENCE.match(value)),
     )
 
 

@@ -93,10 +93,21 @@ class Revision:
 
     def is_overridden(self, mention: AddressMention, setting: Setting) -> bool:
         """Return whether a variable of the deployment takes the place of a setting."""
-        if mention.client is not None:
-            return not setting.overridden_by.isdisjoint(_variable_keys([mention.client]))
-        owners = self.owners_of(mention.service)
+        owners = self.containers_of(mention)
         return not setting.overridden_by.isdisjoint(_variable_keys(owners) if owners else self._variable_keys)
+
+    def containers_of(self, mention: AddressMention) -> list[Client]:
+        """Return the containers that are known to have a mention, or else may have it."""
+        return [mention.client] if mention.client else self.owners_of(mention.service)
+
+    def is_alias(self, mention: AddressMention) -> bool:
+        """Return whether a container has its own entry for the host of a mention, such as a link."""
+        return any(mention.host in client.stack.extra_hosts for client in self.containers_of(mention))
+
+    def is_for_other_deployment(self, mention: AddressMention, site: Site) -> bool:
+        """Return whether the path of a settings file names an environment that a site does not."""
+        environments = self.scope_of(mention).environments - word_lists()["own_environments"]
+        return mention.client is None and bool(environments) and not environments <= site.selected_environments
 
     def host_in(self, service: Service, key: str) -> str:
         """Return the host that a service's containers have in the variable with a `variable_key`, if they have one."""

@@ -286,6 +286,11 @@ class Site:
                 hosts[client.container.name, variable_key(key)] = mention.host
         return hosts
 
+    @cached_property
+    def selected_environments(self) -> frozenset[str]:
+        """Return the environments that its path, or a profile of one of its containers, names."""
+        return self.environments | environments_of(word for client in self.clients for word in client.profiles)
+
     @property
     def has_brokers(self) -> bool:
         """Return whether it starts a broker that momlint can read."""

@@ -34,6 +34,9 @@ SPRING = {
         ({}, [RENAME, (SETTINGS, "post", "mail")], ""),
         ({}, [(C, "  post:", "  mail:\n    container_name: post")], ""),
         ({}, [RENAME, (C, "rabbitmq:4.1", "nats:2.10")], ""),
+        ({}, [RENAME, (C, "build: shop", "build: shop\n    links: ['mail:post']")], ""),
+        ({}, [PASSWORD, (C, "USER: shop", "USER: till")], f"error {C}"),
+        ({}, [(C, "USER: shop", "USER: till"), (SETTINGS, "shop", "till")], ""),
         (IN_CODE, [RENAME], f"warning {C}"),
         (
             {SETTINGS: "# amqp://post\n", "shop/tests/a.yml": "a: amqp://post\n", "README.md": "amqp://post"},

@@ -39,6 +39,13 @@ def with_variables(**variables):
         ({}, (SETTINGS, "post", "${HOST:mail}"), ""),
         ({}, (SETTINGS, "post", "localhost"), f"warning {SETTINGS}"),
         ({}, (SETTINGS, "post:5672", "mail:5672  # momlint: ignore[MOM854]"), ""),
+        ({}, (SETTINGS, "post", "post.default.svc"), ""),
+        ({SETTINGS: "host: post\nuser: shop\npassword: walrus41\n"}, (SETTINGS, "walrus41", "!secret jobs"), ""),
+        (
+            {"shop/etc/prod.yml": "jobs: amqp://post\n"},
+            ("shop/etc/prod.yml", "post", "mail"),
+            "warning shop/etc/prod.yml",
+        ),
         ({}, (CODE, "post", "mail"), f"warning {CODE}"),
         ({}, (CODE, "post", "localhost"), ""),
         ({"till/app.ini": "[a]\nb = amqp://mail\n"}, (SETTINGS, "post", "mail"), ""),
@@ -88,6 +95,12 @@ def test_a_broker_outside_the_repository(edited, expected):
         f"k8s/{name}.yaml": workload(name, name, {"FEED": "nats://bus:4222"}) for name in ("loans", "fines", "desk")
     }
     assert outcome(files, *((f"k8s/{name}.yaml", "bus", "buses") for name in edited)) == expected
+
+
+def test_a_new_external_network_may_have_the_host():
+    network = C, "  shop:\n", "  shop:\n    networks: [default, site]\n"
+    files = SHOP | {C: "networks:\n  site: {external: true}\n" + SHOP[C]}
+    assert outcome(files, network, (SETTINGS, "post", "mail")) == f"warning {SETTINGS}"
 
 
 def test_the_verdict_fails_only_with_a_base():

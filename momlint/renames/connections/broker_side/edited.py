@@ -8,10 +8,17 @@ from functools import cached_property
 from itertools import chain
 from typing import Final
 
-from momlint.base.environments import environments_in
 from momlint.base.phrasing import phrase
 from momlint.products.applications.keys import words_of
-from momlint.renames.connections.change import ALTERNATIVE, ONLY_CODE, BrokenConnection, Change, MentionPair, title_of
+from momlint.renames.connections.change import (
+    ALTERNATIVE,
+    ONLY_CODE,
+    OTHER_DEPLOYMENT,
+    BrokenConnection,
+    Change,
+    MentionPair,
+    title_of,
+)
 from momlint.renames.connections.edits import Place
 from momlint.renames.connections.mentions import AddressMention
 from momlint.renames.connections.sites import Server
@@ -138,9 +145,8 @@ class EditedBroker:
             return ""
         if self._is_superseded(mention):
             return "the service takes the address from its other setting, which this change updates"
-        environments = self.change.new.scope_of(mention).environments - word_lists()["own_environments"]
-        if environments and not environments <= self._site_environments:
-            return "the file is meant for another deployment"
+        if self.change.new.is_for_other_deployment(mention, self.new.site):
+            return OTHER_DEPLOYMENT
         owners = self.change.new.owners_of(mention.service)
         if mention.address.host.has_expression and not all(owner.container.environment_known for owner in owners):
             return "an environment file that was not read sets the variable"
@@ -165,12 +171,6 @@ class EditedBroker:
                 for name in pair.new.service.keys:
                     updated[name].append(pair.new)
         return updated
-
-    @cached_property
-    def _site_environments(self) -> frozenset[str]:
-        """Return the environments that the site's path, or a profile of one of its containers, names."""
-        profiles = (word for client in self.new.site.clients for word in client.profiles)
-        return self.new.site.environments | environments_in(profiles)
 
 
 def _is_default_of(file: str, other: str) -> bool:

@@ -32,7 +32,8 @@ def lost_names(broker: EditedBroker) -> Iterator[BrokenConnection]:
     old, new = broker.old, broker.new
     lost: dict[str, list[MentionPair]] = defaultdict(list)
     for pair in broker.staying:
-        if not (name_at(new, pair.new) or name_at(new, pair.old) or broker.running_at(pair)):
+        is_kept = name_at(new, pair.new) or name_at(new, pair.old) or broker.change.new.is_alias(pair.new)
+        if not (is_kept or broker.running_at(pair)):
             lost[name_at(old, pair.old).partition(".")[0]].append(pair)
     gained = sorted(labels_of(new) - labels_of(old), key=lambda label: (label != new.name, label))
     if new.namespace != old.namespace:

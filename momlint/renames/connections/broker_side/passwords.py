@@ -10,10 +10,11 @@ from momlint.products.applications.keys import read_key
 from momlint.renames.connections.broker_side.edited import NO_CLIENT, EditedBroker
 from momlint.renames.connections.change import BrokenConnection, MentionPair
 from momlint.renames.connections.edits import Place
-from momlint.renames.connections.logins import Login, logins_of
+from momlint.renames.connections.logins import Login, knows_all_users, logins_of
 from momlint.renames.connections.revisions import name_at
+from momlint.renames.connections.sites import Server
 
-_ADVICE: Final = "give the clients the new password in the same change"
+_ADVICE: Final = "give the clients the new login in the same change"
 
 
 class EditedLogin(NamedTuple):
@@ -24,19 +25,25 @@ class EditedLogin(NamedTuple):
 
 
 def edited_logins(broker: EditedBroker) -> list[EditedLogin]:
-    """Return the logins whose password changes."""
-    old, new = logins_of(broker.old), logins_of(broker.new)
-    return [EditedLogin(old[key], new[key]) for key in old if key in new and old[key].password != new[key].password]
+    """Return the logins whose password changes, and one that another user replaces."""
+    old, new = _plain_logins(broker.old), _plain_logins(broker.new)
+    edited = [EditedLogin(old[key], new[key]) for key in old if key in new and old[key].password != new[key].password]
+    gone = [login for key, login in old.items() if key not in new and login.user]
+    added = [login for key, login in new.items() if key not in old and login.user]
+    if len(gone) == len(added) == 1 and knows_all_users(broker.new):
+        edited.append(EditedLogin(gone[0], added[0]))
+    return edited
 
 
 def new_passwords(broker: EditedBroker) -> Iterator[BrokenConnection]:
     """Yield each new password that cuts off a client, or that no client has."""
-    clause = phrase("broker-password-changes", broker=broker.new.name)
     for login in edited_logins(broker):
+        part = "password" if login.old.user == login.new.user else "login"
+        clause = phrase("broker-login-changes", broker=broker.new.name, part=part)
         edit = broker.locate([login.new.place], login.new.text, login.old.text)
         if stale := [pair for pair in broker.pairs if _is_refused(broker, pair, login, edit)]:
             broken = broker.with_login(clause, _ADVICE, edit, stale)
-        elif variable := _stale_variable(broker, login.old):
+        elif part == "password" and (variable := _stale_variable(broker, login.old)):
             name, place = variable
             message = phrase("login-remains", edit=clause, other=phrase("rename-service", name=name))
             broken = BrokenConnection(message, _ADVICE, edit, place, "the old login", broker=broker.new.name)
@@ -46,6 +53,12 @@ def new_passwords(broker: EditedBroker) -> Iterator[BrokenConnection]:
             continue
         secrets = [*broken.secrets, login.old.text, login.new.text]
         yield broken._replace(secrets=secrets, secret_places=[edit, *broken.secret_places])
+
+
+def _plain_logins(server: Server) -> dict[str, Login]:
+    """Return the logins without their other spellings, such as ``VHOST:USER``."""
+    logins = logins_of(server)
+    return {key: login for key, login in logins.items() if ":" not in key or key.rpartition(":")[2] not in logins}
 
 
 def _is_refused(broker: EditedBroker, pair: MentionPair, login: EditedLogin, edit: Place) -> bool:
