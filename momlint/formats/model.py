@@ -22,7 +22,6 @@ from momlint.source.values import Scalar, Table
 
 if TYPE_CHECKING:
     from momlint.formats.exchange import Joinable
-    from momlint.formats.kubernetes.model.objects import KubernetesObject
     from momlint.formats.setups import Setup
 
 #: The reason and the advice for a broker that momlint cannot read in any packaging.
@@ -252,7 +251,8 @@ class Project:
     joinable: Joinable | None = None
     #: Only the comparison of two revisions reads these. The services and set-ups already have their effect.
     custom_resources: Sequence[CustomResource] = field(default=(), compare=False, repr=False)
-    objects: Sequence[KubernetesObject] = field(default=(), compare=False, repr=False)
+    #: Likewise, the `KubernetesObject` of each Service and workload.
+    objects: Sequence[object] = field(default=(), compare=False, repr=False)
 
     @property
     def configures_links(self) -> bool:

@@ -153,7 +153,7 @@ def _other_settings(server: Server) -> list[object]:
             started = client.container.container
             stated = (value for name, value in started.environment.items() if name not in client.container.injected)
             settings += (value.value for value in (*stated, *started.command))
-    settings += (mention.address.values for mention in server.site.mentions if mention.source == "setting")
+    settings += (found.address.values for found in server.site.addresses if found.source == "setting")
     return settings
 
 

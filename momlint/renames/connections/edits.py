@@ -64,7 +64,9 @@ class Edits:
 
     def first_in(self, files: Iterable[str], place: Place) -> Place:
         """Return a place if it is edited, and else the first line that some files gain or lose."""
-        for file in [] if self.touches(place) else (*sorted(files), place.file):
+        if self.touches(place):
+            return place
+        for file in (*sorted(files), place.file):
             lines = self.of(file)
             for name, edited in ((file, lines.added), (old_name(file), lines.removed)):
                 for number, line in edited.items():
@@ -119,7 +121,9 @@ def _surplus(lines: Sequence[str], others: Sequence[str], skipped: int) -> dict[
 
 
 def _spans_of(word: str, lines: Mapping[int, str]) -> Iterator[Span]:
-    for number, line in lines.items() if word else ():
+    if not word:
+        return
+    for number, line in lines.items():
         match = word.lower() in line.lower() and re.search(rf"(?i)(?<![\w-]){re.escape(word)}(?![\w-])", line)
         if match:
             yield Span(Position(number, match.start() + 1), Position(number, match.end() + 1))

@@ -82,9 +82,10 @@ class Workload(NamedTuple):
 class KubernetesObjects:
     """The objects of a project. A malformed one is left out, because the project's own check reports it."""
 
-    def __init__(self, project: Project, objects: Sequence[KubernetesObject]) -> None:
+    def __init__(self, project: Project, objects: Sequence[object]) -> None:
         self._project = project
-        self._objects = [*{resource.key: resource for resource in objects}.values()]
+        resources = (resource for resource in objects if isinstance(resource, KubernetesObject))
+        self._objects = [*{resource.key: resource for resource in resources}.values()]
 
     @cached_property
     def services(self) -> dict[str, KubernetesService]:

@@ -4,23 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from momlint.products.applications.keys import read_key, words_of
 from momlint.renames import scanning
 from momlint.renames.connections.addresses import Setting, WrittenAddress, addresses_in, variable_key
 from momlint.renames.connections.edits import Place
+from momlint.renames.connections.settings import setting_of
+from momlint.renames.connections.sites import Client, Site
 from momlint.renames.files import is_markup, is_settings, suffix_of, word_lists
 from momlint.renames.services import Service, with_workloads
 from momlint.source.decoding import Text
 from momlint.source.template_variables import PLACEHOLDER, expand, unknown_names
 
-if TYPE_CHECKING:
-    from momlint.renames.connections.sites import Client
-
 _VARIABLE: Final = re.compile(r"\b[A-Z][A-Z0-9_]{2,}\b")
-#: A value that the application looks up or decrypts, such as ``!secret mqtt`` or ``ENC(...)``.
-_REFERENCE: Final = re.compile(r"!\w+ |\$\w|[#%]?\{|ENC\(|(?:file|vault|env|secret)\w*:|/run/secrets/")
 #: The key of a setting such as ``Brokers log:9092``, and the space after it.
 _SPACED: Final = re.compile(r"(?m)^([ \t]*[A-Za-z][\w.]*)[ \t](?=[ \t]*\w\S*$)")
 
@@ -46,6 +43,13 @@ class AddressMention(NamedTuple):
         return self.address.host.place
 
 
+def mentions_of(site: Site) -> Iterator[AddressMention]:
+    """Yield the addresses of a site's containers."""
+    for address, source, client in site.addresses:
+        slot = site.key, client.container.name, address.host.group, address.host.key
+        yield AddressMention(address, slot, source, client.service, client)
+
+
 def mentions_in(file: str, lines: Sequence[str], host_in: Callable[[str], str]) -> Iterator[AddressMention]:
     """Yield the addresses in the lines of a settings file or of code.
 
@@ -69,37 +73,6 @@ def mentions_in(file: str, lines: Sequence[str], host_in: Callable[[str], str]) 
         for address in addresses_in(settings):
             slot = file, service.workloads, address.host.group, address.host.key
             yield AddressMention(address, slot, "setting", service)
-
-
-def setting_of(literal: scanning.Literal, place: Place, *, is_variable: bool = False) -> Setting:
-    """Convert a value of a settings file. A reference to a variable stands for its default."""
-    key = literal.keys[-1] if is_variable else ".".join(literal.keys)
-    value = literal.value.replace("\\:", ":").removeprefix(">").strip(" \"'")  # Logstash assigns with `=>`.
-    if re.match(r"[^=;]*;\s*[\w ]+=", value) and read_key(literal.keys[-1]).role:
-        # The scanner has taken the first entry of a connection string for a key.
-        key, value = ".".join(literal.keys[:-1]), f"{literal.keys[-1]}={value}"
-    names = unknown_names(value)
-    return Setting(
-        key=key,
-        value=expand(value, {}) if names else value,
-        place=place,
-        group=literal.document,
-        overridden_by=frozenset(map(variable_key, (key, *names))),
-        has_expression=bool(names or _REFERENCE.match(value)),
-    )
-
-
-def settings_in_words(words: Sequence[Setting]) -> Iterator[Setting]:
-    """Yield the values in a command or a script, each under the flag or the name before it."""
-    flag = ""
-    for word in words:
-        for part in re.findall(r"""[^\s"'&|]+""", re.sub(r"(?m)(?:^|\s)#.*", "", word.value)):
-            name, is_assigned, value = part.rstrip(";").partition("=")
-            if is_assigned and "://" not in name:
-                yield word._replace(key=name.removeprefix("-D").lstrip("-"), value=value)
-            elif not part.startswith("-"):
-                yield word._replace(key=flag, value=part.rstrip(";"))
-            flag = part.lstrip("-") if part.startswith("--") and not is_assigned else ""
 
 
 def _with_supplied_host(setting: Setting, written: str, host_in: Callable[[str], str]) -> Setting:

@@ -23,7 +23,7 @@ from momlint.products.distributions import DISTRIBUTIONS
 from momlint.renames.connections.change import Change
 from momlint.renames.connections.edits import Edits, words_in
 from momlint.renames.connections.kubernetes import KubernetesObjects
-from momlint.renames.connections.mentions import AddressMention
+from momlint.renames.connections.mentions import AddressMention, mentions_of
 from momlint.renames.connections.revisions import Revision, pair_sites
 from momlint.renames.connections.sites import COMPOSE, KUBERNETES, Reading, Site
 from momlint.renames.files import suffix_of
@@ -72,7 +72,7 @@ def read_change(old: Reading | None, new: Reading, repository: Repository, edits
     revision = Revision(new_sites, stacks)
     files = _Files(new, revision, repository, edits)
     change = Change(Revision(old_sites, stacks), revision, edits, files)
-    change.add(*([mention for site in sites for mention in site.mentions] for sites in (old_sites, new_sites)))
+    change.add(*([mention for site in sites for mention in mentions_of(site)] for sites in (old_sites, new_sites)))
     change.add(*files.edited())
     return change
 
@@ -139,7 +139,7 @@ class _Files:
 
     @cached_property
     def _resolved_lines(self) -> set[tuple[str, int]]:
-        return {mention.place.line for site in self._sites for mention in site.mentions}
+        return {found.address.host.place.line for site in self._sites for found in site.addresses}
 
     @cached_property
     def _references(self) -> set[str]:
@@ -190,18 +190,18 @@ def _keep_services(old_sites: Sequence[Site], new_sites: Sequence[Site], reading
         if new is None or not old.is_plain:
             continue
         lost = Project(new.project.file)
-        _add_manifests(
+        objects = _read_manifests(
             lost,
             [file for file in sorted(old.files - new.files - taken) if reading.kinds.get(file) == "kubernetes"],
             reading,
         )
-        if services := [resource for resource in lost.objects if resource.kind == "Service"]:
+        if services := [resource for resource in objects if resource.kind == "Service"]:
             new.files = new.files.union(lost.texts)
             new.objects = KubernetesObjects(new.project, [*services, *new.project.objects])
 
 
-def _add_manifests(project: Project, files: Sequence[str], reading: Reading) -> None:
-    """Add the objects of some files as they are written. The checks of the work tree report an unreadable one."""
+def _read_manifests(project: Project, files: Sequence[str], reading: Reading) -> list[KubernetesObject]:
+    """Add some files to a project, and return their objects as written. Other checks report an unreadable one."""
     objects: list[KubernetesObject] = []
     for file in files:
         with reading.entered():
@@ -209,7 +209,7 @@ def _add_manifests(project: Project, files: Sequence[str], reading: Reading) -> 
         if source is not None:
             project.texts[file] = source.text
             objects += read_manifest(source, {}, known_products()).resources
-    project.objects = objects
+    return objects
 
 
 def _folders_with_services(
@@ -233,7 +233,7 @@ def _loose_sites(reading: Reading, folders: Collection[str], covered: Collection
             files[posixpath.dirname(file)].append(file)
     for folder, members in files.items():
         project = Project(f"{folder or '.'}/")
-        _add_manifests(project, members, reading)
+        project.objects = _read_manifests(project, members, reading)
         kustomizations = (text for file, text in project.texts.items() if posixpath.basename(file) in KUSTOMIZATIONS)
         if not any(_CHANGES_OBJECTS.search(text.text) for text in kustomizations):
             yield Site(KUBERNETES, project, reading, is_plain=True)

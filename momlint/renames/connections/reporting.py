@@ -51,7 +51,7 @@ def masked_sources(
 
 def _offsets(places: Collection[Place], lines: Sequence[str]) -> Iterator[tuple[int, int]]:
     starts = [0]
-    for line in lines if places else ():
+    for line in lines:
         starts.append(starts[-1] + len(line) + 1)
     for place in places:
         start, end = (starts[min(line, len(starts)) - 1] + column - 1 for line, column in place.span)

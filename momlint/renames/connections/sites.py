@@ -9,7 +9,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from momlint.base.environments import environments_in
 from momlint.base.hosts import service_of
@@ -27,10 +27,10 @@ from momlint.network.users import UserList
 from momlint.products.applications.keys import read_key, words_of
 from momlint.products.applications.table import key_table
 from momlint.products.distributions import DISTRIBUTIONS
-from momlint.renames.connections.addresses import Setting, addresses_in, variable_key
+from momlint.renames.connections.addresses import Setting, WrittenAddress, addresses_in, variable_key
 from momlint.renames.connections.edits import Place
 from momlint.renames.connections.kubernetes import KubernetesObjects, KubernetesService, Workload
-from momlint.renames.connections.mentions import AddressMention, setting_of, settings_in_words
+from momlint.renames.connections.settings import setting_of, settings_in_words
 from momlint.renames.files import is_markup, is_settings, suffix_of, word_lists
 from momlint.renames.scanning import literals_in
 from momlint.renames.services import Service, built_folder
@@ -207,6 +207,14 @@ class Client(NamedTuple):
         return files.mounts if isinstance(files, ContainerFiles) else ()
 
 
+class ContainerAddress(NamedTuple):
+    """An address in a container's variables and commands, or in one of its embedded settings files."""
+
+    address: WrittenAddress
+    source: Literal["variable", "setting"]
+    client: Client
+
+
 class Site:
     """One variant of a project. Both revisions of a site have the same `key`.
 
@@ -271,19 +279,26 @@ class Site:
         return servers
 
     @cached_property
-    def mentions(self) -> list[AddressMention]:
+    def addresses(self) -> list[ContainerAddress]:
         """Return the addresses of its containers."""
-        return [*self._mentions()]
+        addresses: list[ContainerAddress] = []
+        for client in self.clients:
+            if client.container.container.image_name in key_table().other_images:
+                continue
+            variables, files = self.settings_of(client.container), self._embedded_settings(client)
+            addresses += (ContainerAddress(address, "variable", client) for address in addresses_in(variables))
+            addresses += (ContainerAddress(address, "setting", client) for address in addresses_in(files))
+        return addresses
 
     @cached_property
     def hosts_in_variables(self) -> Mapping[tuple[str, str], str]:
         """Return the variables that hold only a host, by the name of their container and their `variable_key`."""
         hosts = {}
-        for mention in self.mentions:
-            key, client = mention.address.host.key, mention.client
-            variable = client and client.container.container.environment.get(key)
-            if client and variable and variable.value.lower() == mention.host:
-                hosts[client.container.name, variable_key(key)] = mention.host
+        for address, _, client in self.addresses:
+            host = address.host
+            variable = client.container.container.environment.get(host.key)
+            if variable and variable.value.lower() == host.value:
+                hosts[client.container.name, variable_key(host.key)] = host.value
         return hosts
 
     @cached_property
@@ -295,18 +310,6 @@ class Site:
     def has_brokers(self) -> bool:
         """Return whether it starts a broker that momlint can read."""
         return any(server.broker for server in self.servers.values())
-
-    def _mentions(self) -> Iterator[AddressMention]:
-        for client in self.clients:
-            if client.container.container.image_name in key_table().other_images:
-                continue
-            owner = self.key, client.container.name
-            for address in addresses_in(self.settings_of(client.container)):
-                slot = owner, address.host.group, address.host.key
-                yield AddressMention(address, slot, "variable", client.service, client)
-            for address in addresses_in(self._embedded_settings(client)):
-                slot = owner, address.host.group, address.host.key
-                yield AddressMention(address, slot, "setting", client.service, client)
 
     def setting(self, key: str, value: Sourced, group: Hashable = ()) -> Setting:
         """Convert a value of a container."""

@@ -86,7 +86,7 @@ def _stale_variable(broker: EditedBroker, old: Login) -> tuple[str, Place] | Non
     kept = (login for other in site.servers.values() if other.broker for login in logins_of(other).values())
     if not old.text or server.broker is None or any(login.password.matches(old.text) for login in kept):
         return None
-    dialling = {mention.service for mention in site.mentions}
+    dialling = {found.client.service for found in site.addresses}
     for client in site.clients:
         if client.service in dialling or client.container is server.container:
             continue
