@@ -8,8 +8,8 @@
 `tables` plans a topology with three links per broker on Spark, with a colour for each link. It then checks the tables
 in one process and on Spark. `edges` checks a fleet of Mosquitto brokers in the same two ways. `budgets`
 checks a torus of brokers whose topics have latency and hop budgets, under two failed links. `shops` checks that
-estate of `bench_estates`. The last line gives the driver's CPU time as a share of the serial check's, and of all
-Python processes of the check on Spark.
+estate of `bench_estates`. The driver's CPU time is also given as a share of all Python processes of the check on
+Spark, and of the serial check.
 
 The driver is the momlint process with its Python children. Local Spark has one Java process, which serves both the
 driver and the workers, so it has its own columns. Memory is the sum of the peak resident sizes. The benchmark needs
@@ -136,14 +136,13 @@ def main() -> None:
         check = ["check", target, "--engine", options.engine, "--timeout", "3600", "--format", "json"]
         on_spark = ["--runner", "spark", "--spark", options.master, "--shard-seconds", "3600"]
         sharded = measure("check on Spark", [*check, *on_spark], folder)
-        if options.no_serial:
-            return
-        serial = measure("check, serial", check, folder)
-    if serial.output != sharded.output:
-        raise SystemExit("the reports differ")
-    driver = sharded.seconds["driver"]
-    of_serial, of_sharded = driver / serial.seconds["driver"], driver / (driver + sharded.seconds["workers"])
-    print(f"driver: {of_serial:.1%} of the serial check, {of_sharded:.1%} of the check on Spark")
+        driver = sharded.seconds["driver"]
+        print(f"the driver takes {driver / (driver + sharded.seconds['workers']):.1%} of the Python time", flush=True)
+        if not options.no_serial:
+            serial = measure("check, serial", check, folder)
+            if serial.output != sharded.output:
+                raise SystemExit("the reports differ")
+            print(f"the driver takes {driver / serial.seconds['driver']:.1%} of the serial time")
 
 
 if __name__ == "__main__":

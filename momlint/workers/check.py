@@ -68,7 +68,8 @@ def check_units(
     is_serial = isinstance(runner, Serial)
     staged = {} if is_serial else _staged(paths, options, runner, 0.0 if is_eager else least)
     excerpts = {key: excerpt for of_file in staged.values() for key, excerpt in of_file.items()}
-    seconds = expected_seconds(paths, options.engine, limits, inspect=not (staged or is_serial))
+    # An estimate parses a few files once more, and `is_eager` divides those whatever their cost.
+    seconds = expected_seconds(paths, options.engine, limits, inspect=not (staged or is_serial or is_eager))
     read_once = None if read_stdin is None else cache(read_stdin)
     dominant = None if is_serial else _dominant(paths, options)
     divided = _largest(paths) if is_eager else []
