@@ -71,7 +71,9 @@ def test_each_pair_is_measured_once_for_all_topics(monkeypatch: pytest.MonkeyPat
 
     asked = []
     timed = latencies.timed
-    monkeypatch.setattr(latencies, "timed", lambda context, pairs: asked.append(len(pairs)) or timed(context, pairs))
+    monkeypatch.setattr(
+        latencies, "timed", lambda context, pairs, **named: asked.append(len(pairs)) or timed(context, pairs, **named)
+    )
     lines = ["momlint: 1", "brokers: {a: , b: , c: }", "links:"]
     lines += [f"  - {{between: [{a}, {b}], latency_ms: 1}}" for a, b in ("ab", "bc", "ca")]
     lines.append("topics:")
