@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from momlint.base.old_files import plain_name
 from momlint.renames.connections.broker_side import listeners, names, passwords
 from momlint.renames.connections.broker_side.edited import EditedBroker
 from momlint.renames.connections.broker_side.services import EditedService, edited_services
@@ -37,13 +38,30 @@ def broken_connections(change: Change) -> list[BrokenConnection]:
     by_line: dict[tuple[str, int], BrokenConnection] = {}
     places: dict[tuple[str, int], list[Place]] = {}
     clients: dict[tuple[str, int], list[str]] = {}
-    for broken in (*_edited_brokers(change), *edited_addresses(change)):
+    guessed = _guessed_files(change)
+    for found in (*_edited_brokers(change), *edited_addresses(change)):
+        doubt = found.doubt or guessed.get(plain_name(found.edit.file)) or guessed.get(found.other.file, "")
+        broken = found._replace(doubt=doubt)
         line = broken.edit.line
         if line not in by_line or (by_line[line].doubt and not broken.doubt):
             by_line[line] = broken
         places.setdefault(line, []).extend(broken.places)
         clients.setdefault(line, []).extend(broken.clients)
     return [broken._replace(places=places[line], clients=clients[line]) for line, broken in by_line.items()]
+
+
+def _guessed_files(change: Change) -> dict[str, str]:
+    """Return the doubt about each sample that a site reads, and each file that only sites with guessed values have."""
+    guessed: dict[str, str] = {}
+    samples: dict[str, str] = {}
+    stated: set[str] = set()
+    for site in change.new.sites.values():
+        samples |= {guess.file: guess.doubt for guess in site.project.guesses if guess.file}
+        if doubt := next((guess.doubt for guess in site.project.guesses if guess.decides_all), ""):
+            guessed |= dict.fromkeys(site.files, doubt)
+        elif site.project.services:
+            stated.update(site.files)
+    return {file: doubt for file, doubt in guessed.items() if file not in stated} | samples
 
 
 def _edited_brokers(change: Change) -> Iterator[BrokenConnection]:

@@ -1,10 +1,9 @@
 """Tests the edits of a broker. The expected findings are model-labelled."""
 
-import shutil
-
 import pytest
 
 from tests.renames.connections.deployments import DOCKERFILE, compose, outcome, service, workload
+from tests.support.renderers import require_renderers
 
 pytestmark = pytest.mark.slow
 
@@ -198,6 +197,12 @@ def test_a_patch_counts_in_its_overlay():
     assert outcome(files, ("prod/kustomization.yaml", "]\n", f"]\n{patch}")) == "error prod/kustomization.yaml"
 
 
+@pytest.mark.parametrize(("file", "severity"), [(".env", "error"), (".env.example", "warning")])
+def test_an_address_in_a_sample_that_replaces_an_absent_file_only_warns(file, severity):
+    files = {C: compose(post=RABBIT, shop={"image": "shop", "env_file": ".env"}), file: "FEED=post:5672\n"}
+    assert outcome(files, RENAME).startswith(severity)
+
+
 VALUES = "chart/values.yaml"
 CHART = {
     "chart/Chart.yaml": "apiVersion: v2\nname: shop\nversion: 1.0.0\n",
@@ -208,7 +213,6 @@ CHART = {
 }
 
 
-@pytest.mark.skipif(shutil.which("helm") is None, reason="needs Helm")
 @pytest.mark.parametrize(
     ("edits", "fails"),
     [
@@ -219,4 +223,15 @@ CHART = {
     ],
 )
 def test_a_rendered_chart(edits, fails):
+    require_renderers()
     assert outcome(CHART, *edits, render=True) == (f"error {VALUES}" if fails else "")
+
+
+def test_a_chart_with_guessed_values_only_warns():
+    require_renderers()
+    files = {
+        **CHART,
+        "chart/templates/note.yaml": "# {{ .Values.site.name }}\n",
+        "chart/ci/test-values.yaml": "site: {name: north}\n",
+    }
+    assert outcome(files, (VALUES, "app: bus", "app: buses"), render=True) == f"warning {VALUES}"
