@@ -2,7 +2,7 @@ code: MOM604
 id: tie-exceeds-budget
 title: An equally short path exceeds a budget
 severity: warning
-since: "0.4.0"
+since: "0.5.0"
 yields_to:
   MOM601: [budget]
   MOM602: [budget]

@@ -2,7 +2,7 @@ code: MOM854
 id: connection-broken
 title: A change separates an address from its broker
 severity: error
-since: "0.4.0"
+since: "0.5.0"
 file: compose.yaml
 verdict:
   fault: broken connection

@@ -11,7 +11,8 @@ why: >-
   The check reached a time, solver or memory limit, or its process died. The property is neither proved nor refuted, so
   the run does not pass: momlint exits with code 3.
 remedy: >-
-  Increase `--timeout`, or try `--engine graph`. If a file or shard was stopped, increase `--shard-seconds` or
+  Follow the finding's help. After a time limit, increase `--timeout` or try `--engine graph`. More time does not lift a
+  size limit, so lower `tolerate` or narrow the topics. If a file or shard was stopped, increase `--shard-seconds` or
   `--shard-memory`.
 mend: >-
   No automatic fix: the check found no error to fix.
