@@ -75,6 +75,8 @@ class _EditedAddress:
         old, new = self._old.address, self._new.address
         if len(self._kept) < len(self._brokers) or self._is_external(self._new):
             return None
+        if old.text != new.text and self._follows_own_broker():
+            return None
         if self._old.host != self._new.host:
             return self._host() if self._applies(old.host, new.host) else None
         if old.port_number != new.port_number:
@@ -84,6 +86,21 @@ class _EditedAddress:
         if old.password and new.password and old.user == new.user and self._applies(old.password, new.password):
             return self._password(old.password, new.password)
         return None
+
+    def _follows_own_broker(self) -> bool:
+        """Return whether the client's site has no broker, and the same line leads to one in a site that has.
+
+        A release may switch its chart's broker off. A namesake elsewhere then says nothing about the chart's edit.
+        """
+        new = self._new
+        if new.client is None or any(server.site is new.client.site for server in self._kept):
+            return False
+        for other in self._change.users[label_of(new), new.host]:
+            is_same = other.place == new.place and other.address.text == new.address.text
+            site = other.client.site if is_same and other.client else None
+            if site and any(server.site is site for server in self._change.new.led_to(other)):
+                return True
+        return False
 
     def _applies(self, old: Setting, new: Setting) -> bool:
         gains_expression = new.has_expression and not old.has_expression

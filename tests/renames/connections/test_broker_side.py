@@ -227,6 +227,23 @@ def test_a_rendered_chart(edits, fails):
     assert outcome(CHART, *edits, render=True) == (f"error {VALUES}" if fails else "")
 
 
+@pytest.mark.parametrize(("edit", "fails"), [(("4222", "4223"), False), (("dial: 4222", "dial: 4223"), True)])
+def test_a_release_without_the_broker_follows_its_chart_and_not_a_namesake(edit, fails):
+    require_renderers()
+    bus = workload("bus", "nats:2.10") + service("pulse", "bus", 4222).replace("port: 4222", "port: {{ .Values.port }}")
+    shop = workload("shop", "shop", {"NATS_SERVERS": "pulse:DIAL"}).replace("DIAL", "{{ .Values.dial }}")
+    files = {
+        **CHART,
+        VALUES: "port: 4222\ndial: 4222\nenabled: true\n",
+        "chart/templates/bus.yaml": "{{ if .Values.enabled }}\n" + bus + "{{ end }}\n",
+        "chart/templates/shop.yaml": shop,
+        "chart/values-mock.yaml": "enabled: false\n",
+        "chart/values-full.yaml": "enabled: true\n",
+        "static/bus.yaml": workload("bus", "nats:2.10") + service("pulse", "bus", 4222),
+    }
+    assert outcome(files, (VALUES, *edit), render=True) == (f"error {VALUES}" if fails else "")
+
+
 def test_a_chart_with_guessed_values_only_warns():
     require_renderers()
     files = {
