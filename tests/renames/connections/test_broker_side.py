@@ -120,6 +120,11 @@ def test_a_broker_advertises_loopback(other, severity):
     assert outcome(files, (C, "IN://log", "IN://localhost")) == f"{severity} {C}"
 
 
+def test_a_broker_that_advertises_loopback_on_the_network_of_the_host_only_warns():
+    edits = (C, "IN://log", "IN://localhost"), (C, "    image:", "    network_mode: host\n    image:")
+    assert outcome(kafka("IN://log:9092,OUT://localhost:9094"), *edits) == f"warning {C}"
+
+
 POD, SERVICE = "k8s/pod.yaml", "k8s/service.yaml"
 PROXY = workload("proxy", "haproxy:3", ports=[4222])
 SIDECAR = "containers:\n      - {name: proxy, image: 'haproxy:3', ports: [{containerPort: 4333}]}"

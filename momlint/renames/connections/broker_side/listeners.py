@@ -52,11 +52,10 @@ def local_listeners(broker: EditedBroker) -> Iterator[BrokenConnection]:
         for (key, port), (setting, is_local) in _stated_binds(broker.new).items():
             if is_local and (key, port) in before and not before[key, port][1]:
                 moved.setdefault(port, broker.locate([setting.place], setting.value))
-    is_on_host = broker.new.container is not None and broker.new.container.shares_network == "host"
     for port, edit in moved.items():
         if not (broker.is_taken_over(port) or (reachable and _have_clients_moved(broker, port))):
             message = phrase("listener-turns-to-loopback", broker=broker.new.name, port=port)
-            yield broker.alone(message, _BIND_ANY, edit, "all its clients run on its machine" if is_on_host else "")
+            yield broker.alone(message, _BIND_ANY, edit, _host_network_doubt(broker))
 
 
 def local_advertisements(broker: EditedBroker) -> Iterator[BrokenConnection]:
@@ -72,7 +71,14 @@ def local_advertisements(broker: EditedBroker) -> Iterator[BrokenConnection]:
         edit = broker.locate([broker.new.place_of(new.advertised.at)], new.advertised.host, host)
         message = phrase("broker-advertises-loopback", broker=broker.new.name, old=host, new=new.advertised.host)
         advice = "advertise the broker's name, and use a second listener for the machine"
-        yield broker.alone(message, advice, edit, "other containers use another listener" if has_other else "")
+        doubt = "other containers use another listener" if has_other else _host_network_doubt(broker)
+        yield broker.alone(message, advice, edit, doubt)
+
+
+def _host_network_doubt(broker: EditedBroker) -> str:
+    """Return a doubt if the broker uses the host's network, where other containers share its loopback."""
+    container = broker.new.container
+    return "all its clients run on its machine" if container and container.shares_network == "host" else ""
 
 
 def new_demands(broker: EditedBroker) -> Iterator[BrokenConnection]:
