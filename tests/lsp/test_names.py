@@ -18,6 +18,7 @@ from momlint.inputs.opening import Opened
 from momlint.lint import Options, report_on
 from momlint.topology.load import LoadedTopology
 from momlint.topology.resolution.brokers import BrokerResolver
+from momlint.topology.sections.selector_text import has_selector_syntax
 from tests.lsp.renaming import opened_of, renamed
 from tests.support.paths import CHECKOUT
 
@@ -79,11 +80,13 @@ def check_looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> No
         if loaded.kinds:
             continue
         known = {(use.name, use.file, use.span) for use in uses(loaded) if use.kind == "broker"}
+        # A selector is one occurrence for all the brokers that it matches.
+        selectors = {(at, span) for name, at, span in known if has_selector_syntax(name)}
         models = {id(document.model) for document in loaded.checked}
         for name, place, resolver in found:
             if {id(document.model) for document in resolver._context.documents} == models:
                 at, span, _ = loaded.locate(place)
-                assert (name, at, span) in known, (name, place)
+                assert (name, at, span) in known or (at, span) in selectors, (name, place)
 
 
 def test_every_occurrence_is_renamed() -> None:
@@ -154,7 +157,8 @@ def test_renaming_changes_no_verdict(file: str) -> None:
         try:
             made = renamed(text, name, kind, new, file)
         except RenameRefused as why:
-            assert re.search("manually", str(why)), (name, str(why))  # noqa: PT017
+            # Other entries depend on the words and variables of a pattern.
+            assert has_selector_syntax(name) or re.search("manually", str(why)), (name, str(why))  # noqa: PT017
             continue
         assert verdicts(made, file) == before
         assert (kind, name) not in set(names_of(opened_of(made, file).topologies[0]))
