@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from momlint.findings import Place
+from momlint.findings import Place, Span
 from momlint.fixing.refactor.names import uses
 from momlint.fixing.refactor.renaming import RenameRefused
 from momlint.formats.registry import FORMATS
@@ -80,13 +80,18 @@ def check_looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> No
         if loaded.kinds:
             continue
         known = {(use.name, use.file, use.span) for use in uses(loaded) if use.kind == "broker"}
-        # A selector is one occurrence for all the brokers that it matches.
-        selectors = {(at, span) for name, at, span in known if has_selector_syntax(name)}
+        is_expanded = loaded.topology is not None and loaded.topology.is_expanded
         models = {id(document.model) for document in loaded.checked}
         for name, place, resolver in found:
             if {id(document.model) for document in resolver._context.documents} == models:
                 at, span, _ = loaded.locate(place)
-                assert (name, at, span) in known or (at, span) in selectors, (name, place)
+                assert (name, at, span) in known or (is_expanded and is_selected(name, at, span, known)), (name, place)
+
+
+def is_selected(name: str, file: str, span: Span, known: set[tuple[str, str, Span]]) -> bool:
+    """Return whether an entry that stands for several has the name or a selector at the location of a look-up."""
+    inside = (other for other, at, own in known if at == file and span.start <= own.start and own.end <= span.end)
+    return any(other == name or has_selector_syntax(other) for other in inside)
 
 
 def test_every_occurrence_is_renamed() -> None:
@@ -114,6 +119,12 @@ def test_every_occurrence_is_renamed() -> None:
         assert expected.count(old) == 1, old
         expected = expected.replace(old, new)
     assert made == expected
+
+
+@pytest.mark.parametrize("tolerate", ["{brokers: 1, among: [hub]}", "[{links: 1}, {brokers: 1, among: [hub]}]"])
+def test_a_broker_is_renamed_in_the_tolerated_failures(tolerate: str) -> None:
+    text = f"momlint: 1\nbrokers: [hub, edge]\nlinks: [[hub, edge]]\nfailures: {{tolerate: {tolerate}}}\n"
+    assert renamed(text, "hub", "broker", "core") == text.replace("hub", "core")
 
 
 def test_a_topic_is_renamed() -> None:

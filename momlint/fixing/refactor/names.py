@@ -54,6 +54,8 @@ BROKER_ROUTES: tuple[Route, ...] = (
     ("failures", "recovery", "@"),
     ("failures", "recovery", "*", "*", "to"),
     ("failures", "recovery", "*", "*", "via"),
+    ("failures", "tolerate", "among", "*"),
+    ("failures", "tolerate", "-", "among", "*"),
     ("failures", "takeover", "@"),
     ("failures", "takeover", "*"),
     ("failures", "takeover", "*", "*"),

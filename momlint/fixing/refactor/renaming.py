@@ -25,6 +25,7 @@ from momlint.fixing.refactor.names import NameOccurrence, uses
 from momlint.source.nodes import ScalarNode
 from momlint.source.patching import Patches, Unpatchable
 from momlint.topology.resolved import Broker, Link, Topic, Topology
+from momlint.topology.tolerated import FailureLimit
 
 if TYPE_CHECKING:
     from momlint.inputs.opened import Opened
@@ -238,6 +239,8 @@ def _plain(value: Any) -> Any:
     match value:
         case Place():
             return None
+        case FailureLimit():
+            return value._replace(names=())
         case dict():
             return sorted((repr(_plain(key)), repr(_plain(member))) for key, member in value.items())
         case list() | tuple() | range():
