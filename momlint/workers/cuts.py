@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import zip_longest
 from typing import Any, ClassVar
 
 import numpy as np
@@ -154,5 +155,5 @@ class TopicCutParts(Work[TopicAnswers]):
 
     def merged(self, parts: Sequence[TopicAnswers]) -> list[CutAnswer]:
         """Return the answers in the order of the topics."""
-        places = (divmod(topic, self.count) for topic in range(len(self.topics)))
-        return [parts[unit].cuts[position].answer for position, unit in places]
+        rounds = zip_longest(*(part.cuts for part in parts))
+        return [cut.answer for cuts in rounds for cut in cuts if cut is not None]

@@ -80,12 +80,16 @@ class Change:
         self.kept: dict[str, list[MentionPair]] = defaultdict(list)
         #: The mentions in the work tree, by their first label and each of their host, port and password.
         self.users: dict[tuple[str, str], list[AddressMention]] = defaultdict(list)
+        self._of_containers: dict[tuple[Place, str], list[AddressMention]] = defaultdict(list)
+        self.reaches_own_site = cache(self._reaches_own_site)
         self._led: dict[str, dict[Server, list[MentionPair]]] = {}
         self.edited_files = cache(lambda site: [file for file in site.files if file in edits.files])
 
     def add(self, old: Sequence[AddressMention], new: Sequence[AddressMention]) -> None:
         """Add both revisions of some files or sites."""
         for mention in new:
+            if mention.client is not None:
+                self._of_containers[mention.place, mention.address.text].append(mention)
             for part in mention.address.parts:
                 self.users[label_of(mention), part.value].append(mention)
         for pair in paired_mentions(old, new):
@@ -111,6 +115,13 @@ class Change:
                         self._led[label][target].append(pair)
             pairs += self._led[label][server]
         return pairs
+
+    def _reaches_own_site(self, place: Place, address: str) -> bool:
+        """Return whether some container has an address from a place, and a server of its own site answers it."""
+        for mention in self._of_containers[place, address]:
+            if mention.client and any(server.site is mention.client.site for server in self.new.led_to(mention)):
+                return True
+        return False
 
     def workloads_with(self, pairs: Iterable[MentionPair]) -> list[str]:
         """Return the names of the workloads that have some addresses."""

@@ -95,12 +95,7 @@ class _EditedAddress:
         new = self._new
         if new.client is None or any(server.site is new.client.site for server in self._kept):
             return False
-        for other in self._change.users[label_of(new), new.host]:
-            is_same = other.place == new.place and other.address.text == new.address.text
-            site = other.client.site if is_same and other.client else None
-            if site and any(server.site is site for server in self._change.new.led_to(other)):
-                return True
-        return False
+        return self._change.reaches_own_site(new.place, new.address.text)
 
     def _applies(self, old: Setting, new: Setting) -> bool:
         gains_expression = new.has_expression and not old.has_expression
