@@ -73,6 +73,8 @@ SWEEP_ENTRY = 0.6e-6
 HEALED_ENTRY = 0.07e-6
 #: The most blocks of budgets for each worker. Each block has a fixed cost that grows with the colours.
 _BLOCKS_PER_WORKER = 4
+#: Sending the topology and the topic classes costs the driver so much that fewer workers save no time.
+_WORKERS_FOR_PUBLICATIONS = 4
 #: Queries below this many CPU seconds run locally, because sending the overlay would cost more.
 FROM = 3.0
 
@@ -105,7 +107,8 @@ class Parts:
         """Follow the declared publications of a bridged topology in parallel. A lost block leaves all to the caller."""
         from momlint.workers.topics import FollowPublications
 
-        if seconds < self._least or len(topics) < 2:
+        is_worthwhile = not self._least or self._runner.workers >= _WORKERS_FOR_PUBLICATIONS
+        if seconds < self._least or len(topics) < 2 or not is_worthwhile:
             return None
         count = min(len(topics), self._part_count(seconds))
         blocks = [
