@@ -64,9 +64,11 @@ class Expected:
     """The oracle's expected results for a topology.
 
     `fires` holds the required rule codes and `open` the optional ones. `broken` maps each failing pair to its faults.
-    `walks` holds the outcome and path of each required pair in each colour.
+    `walks` holds the outcome and path of each required pair in each colour. `has_cut` says that a declared colour
+    leaves no path between two working brokers of such a pair.
     """
 
+    has_cut: bool = False
     fires: set[str] = field(default_factory=set)
     open: set[str] = field(default_factory=set)
     broken: dict[Pair, set[str]] = field(default_factory=lambda: defaultdict(set))
@@ -285,7 +287,10 @@ def _check_paths(
 ) -> None:
     left, full, tables = arcs(topology, failure), arcs(topology, CALM), tables_in(topology, colour, failure)
     for (source, dest), topics in topology.pairs.items():
-        if {source, dest} & failure[1] or dest not in joined[source] or dest not in reach(left, source, topology.stubs):
+        if {source, dest} & failure[1] or dest not in joined[source]:
+            continue
+        if dest not in reach(left, source, topology.stubs):
+            found.has_cut |= colour is not None
             continue
         end, walk, took = walked(topology, tables, (full, left), source, dest)
         if end == "failed" and not topology.rows and not topology.heals:

@@ -66,7 +66,7 @@ def differences(topology: Topology, expected: Expected, found: Report) -> list[o
             walks = [expected.walks[key]] if key in expected.walks else []
             if not walks or walks[0][0] == "arrives" or list(witness.walk)[: len(walks[0][1])] != walks[0][1]:
                 wrong.append(("witness", finding.code, key, witness.walk, walks))
-    errors = (expected.fires - {"MOM501"}) or any(end != "arrives" for end in ends)
+    errors = (expected.fires - {"MOM501"}) or expected.has_cut or any(end != "arrives" for end in ends)
     if bool(found.summary.errors) != bool(errors) and not expected.open:
         wrong.append(("errors", found.summary.errors))
     return wrong
