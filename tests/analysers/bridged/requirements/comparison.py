@@ -49,7 +49,9 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
         ):
             differences.append(f"missing {code} ({stage})")
     verdict = verdict_of(expected)
-    if verdict == "Proved" and any(finding["code"] == "MOM802" for finding in findings):
+    # A cycle that the topology's own guard ends is only a note.
+    cycles = [finding for finding in findings if finding["code"] == "MOM802" and finding["severity"] != "note"]
+    if verdict == "Proved" and cycles:
         verdict = "Not proved"
     results: dict[str, tuple[object, object]] = {
         "verdict": (verdict_text(report).partition(":")[0], verdict),

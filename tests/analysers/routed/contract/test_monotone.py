@@ -102,6 +102,9 @@ INSTEAD = {
     "MOM405": {"MOM303", "MOM404"},
     "MOM409": set[str](),
     "MOM502": {"MOM302", "MOM303"},
+    # MOM502 reports a cut that `tolerate` covers, and MOM506 one that leaves another route.
+    "MOM503": {"MOM502", "MOM506"},
+    "MOM506": {"MOM502"},
     "MOM601": set[str](),
     "MOM602": set[str](),
 }
