@@ -223,6 +223,33 @@ def test_versions(value: str, message: str) -> None:
     assert message in problem.message
 
 
+RELAY = "\nrouting: {protocol: relay}"
+SHORTEST_PATH = "\nrouting: {protocol: shortest-path}"
+UNKNOWN_IN_BROKER = "brokers: {1: {⟦zzz⟧: 1}}"
+UNKNOWN_IN_TOPIC = "brokers: {1: }\ntopics: {a: {publishers: [1], subscribers: [1], ⟦zzz⟧: 1}}"
+UNKNOWN_IN_LINK = "brokers: {1: , 2: }\nlinks: [{between: [1, 2], ⟦zzz⟧: 1}]"
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("text", "listed", "unlisted"),
+    [
+        (UNKNOWN_IN_BROKER, {"site", "config"}, {"guard", "prefix"}),
+        (UNKNOWN_IN_BROKER + SHORTEST_PATH, {"site"}, {"guard", "prefix", "config"}),
+        (UNKNOWN_IN_BROKER + RELAY, {"site", "guard", "prefix", "config"}, set()),
+        (UNKNOWN_IN_TOPIC, {"max_hops", "max_latency_ms"}, {"arrives_as", "never", "never_others", "durable"}),
+        (UNKNOWN_IN_TOPIC + RELAY, {"max_hops", "never", "durable"}, {"max_latency_ms"}),
+        (UNKNOWN_IN_LINK, {"cost", "latency_ms"}, {"topics", "echo"}),
+        (UNKNOWN_IN_LINK + RELAY, {"topics", "echo"}, {"cost", "latency_ms"}),
+    ],
+)
+def test_the_help_lists_only_fields_that_apply(text: str, listed: set[str], unlisted: set[str]) -> None:
+    (problem,) = expect(f"momlint: 1\n{text}\n", "MOM102")
+    fields = set(problem.help.removeprefix("valid fields: ").split(", "))
+    assert listed <= fields
+    assert not unlisted & fields
+
+
 def test_a_missing_version_does_not_hide_the_rest() -> None:
     """A document without a version is read as version 1."""
     problems = expect("⟦brokers⟧: {1: }\nlinks: ⟦x⟧\n", "MOM102", "MOM102")

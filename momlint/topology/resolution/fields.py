@@ -9,7 +9,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.topology.requirements.client_entries import is_client
 from momlint.topology.resolution.context import MAX_RELATED, ResolutionContext
-from momlint.topology.sections.link_model import BRIDGED_LINK_KEYS
+from momlint.topology.sections.protocol_keys import BRIDGED_KEYS
 from momlint.topology.validation.validate import Path
 
 if TYPE_CHECKING:
@@ -24,10 +24,8 @@ _ROUTED_ONLY = (
     ("failures", "recovery"),
     ("failures", "planned"),
 )
-#: The keys that are invalid in a routed topology.
+#: The keys of `routing` that are invalid in a routed topology.
 _BRIDGED_ONLY_OF_ROUTING = ("guard",)
-_BRIDGED_ONLY_OF_BROKERS = ("guard", "config", "prefix")
-_BRIDGED_ONLY_OF_TOPICS = ("arrives_as", "never", "never_others", "durable")
 
 
 def reject_routed_fields(context: ResolutionContext) -> None:
@@ -61,7 +59,7 @@ def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> N
     uses: dict[str, list[Place]] = {}
     # Without an explicit protocol, `config` is allowed, because the config files determine the protocol.
     has_protocol = any("routing.protocol" in checked.order for checked in context.documents)
-    of_brokers = [key for key in _BRIDGED_ONLY_OF_BROKERS if (has_protocol and not has_routers) or key != "config"]
+    of_brokers = [key for key in BRIDGED_KEYS["brokers"] if (has_protocol and not has_routers) or key != "config"]
     for number, model in context.models:
         for key in _BRIDGED_ONLY_OF_ROUTING:
             if f"routing.{key}" in context.documents[number].order:
@@ -80,7 +78,7 @@ def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> N
                     uses.setdefault(f"{key} of brokers", []).append(place)
         for position, link in enumerate(model.links or ()):
             path: Path = ("links", context.source_index(number, ("links",), position))
-            for key in BRIDGED_LINK_KEYS:
+            for key in BRIDGED_KEYS["links"]:
                 if getattr(link, key) not in (None, False):
                     uses.setdefault(f"{key} of links", []).append(Place(number, (*path, key), "key"))
         for field_name, place in _bridged_fields_of_topics(context, number, model):
@@ -118,7 +116,7 @@ def _bridged_fields_of_topics(
     for name, topic in (model.topics or {}).items():
         if topic is None:
             continue
-        for key in _BRIDGED_ONLY_OF_TOPICS:
+        for key in BRIDGED_KEYS["topics"]:
             if getattr(topic, key) is not None:
                 yield f"{key} of topics", Place(number, ("topics", name, key), "key")
         for role in ("publishers", "subscribers"):

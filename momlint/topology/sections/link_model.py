@@ -165,26 +165,6 @@ class BrokerEntry(Model):
     )
 
 
-#: The keys of a link that apply only to routed topologies, and only to bridged ones.
-ROUTED_LINK_KEYS = ("cost", "latency_ms")
-BRIDGED_LINK_KEYS = (
-    "connection",
-    "topics",
-    "max_hops",
-    "counter",
-    "demand_hops",
-    "per_subscription",
-    "deduplicated",
-    "echo",
-    "alternatives",
-    "choice",
-    "unguarded",
-    "forgets",
-    "durable",
-    "syntax",
-)
-
-
 def _one_way_or_both(schema: dict[str, Any]) -> None:
     schema["oneOf"] = [
         {"required": ["between"], "not": {"anyOf": [{"required": ["from"]}, {"required": ["to"]}]}},

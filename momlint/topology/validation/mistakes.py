@@ -12,7 +12,7 @@ from momlint.base.phrasing import Phrase, counted, listed, phrase, reworded
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
-from momlint.topology.sections.link_model import BRIDGED_LINK_KEYS, ROUTED_LINK_KEYS
+from momlint.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from momlint.topology.validation.corrected import corrected
 from momlint.topology.validation.nearest import did_you_mean, nearest
 from momlint.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
@@ -273,21 +273,26 @@ class Mistakes:
         elif home is not None and home != path[0]:
             where = f"under `{home}`" if home else "at the top level"
             return Place(self.document, place_path, "key"), message, f"`{key}` belongs {where}"
-        fields = self.link_fields(known) if len(path) == 3 and path[0] == "links" else list(known)
+        is_entry_key = len(path) == 3 and path[0] in BRIDGED_KEYS
+        fields = self.applicable_fields(str(path[0]), known) if is_entry_key else list(known)
         return Place(self.document, place_path, "key"), message, "valid fields: " + ", ".join(fields)
 
-    def link_fields(self, known: Iterable[str]) -> list[str]:
-        """Return the keys of a link that apply to the routing protocol, if the document alone decides that."""
+    def applicable_fields(self, section: str, known: Iterable[str]) -> list[str]:
+        """Return the keys of an entry that apply to the routing protocol, if the document alone decides that."""
         protocol = self.node_at(("routing", "protocol"))
         if isinstance(protocol, ScalarNode) and protocol.text == "relay":
-            return [key for key in known if key not in ROUTED_LINK_KEYS]
+            return [key for key in known if key not in ROUTED_KEYS[section]]
         brokers = self.node_at(("brokers",))
         has_config = isinstance(brokers, MappingNode) and any(
             self.child(entry.value, "config") for entry in brokers.entries
         )
         if self.document or has_config or self.root.get("include") or self.root.get("deployment"):
             return list(known)
-        return [key for key in known if key not in BRIDGED_LINK_KEYS]
+        inapplicable = set(BRIDGED_KEYS[section])
+        if not isinstance(protocol, ScalarNode):
+            # A broker's `config` decides the protocol of a topology that names none.
+            inapplicable.discard("config")
+        return [key for key in known if key not in inapplicable]
 
     def label(self, path: Path) -> str:
         """Describe the node at `path` for a message, such as "`cost` of link 2"."""
