@@ -66,6 +66,7 @@ def _nats(deployment: Deployment, broker: str, bridges: list[Bridge]) -> str:
 def _rabbitmq(deployment: Deployment, broker: str, bridges: list[Bridge]) -> str:
     exchanges = dict.fromkeys(topic.partition("/")[0] for topic in deployment.topics)
     sections: dict[str, list[dict[str, object]]] = {
+        "permissions": [{"user": "link", "configure": ".*", "write": ".*", "read": ".*"}],
         "exchanges": [{"name": name, "type": "topic", "durable": True} for name in exchanges],
         "queues": [{"name": f"{name}-inbox", "durable": True} for name in exchanges],
         "bindings": [],
@@ -77,12 +78,13 @@ def _rabbitmq(deployment: Deployment, broker: str, bridges: list[Bridge]) -> str
         ends = {"source": exchange, "destination": binding.queue, "destination_type": "queue"}
         sections["bindings"].append({**ends, "routing_key": _dotted(key, "#")})
     for bridge in bridges:
-        value = {"uri": f"amqp://{bridge.addresses[0]}", "max-hops": bridge.max_hops}
+        value = {"uri": f"amqp://link:example@{bridge.addresses[0]}", "max-hops": bridge.max_hops}
         sections["parameters"].append({"component": "federation-upstream", "name": "up", "value": value})
         for exchange in (rule.pattern.partition("/")[0] for rule in bridge.rules):
             policy = {"name": f"federate-{exchange}", "pattern": f"^{exchange}$", "apply-to": "exchanges"}
             sections["policies"].append({**policy, "definition": {"federation-upstream": "up"}})
-    text = '{"vhosts": [{"name": "/"}]'
+    # A broker that loads definitions at its first start creates no default user.
+    text = '{"vhosts": [{"name": "/"}],\n"users": [{"name": "link", "password": "example", "tags": []}]'
     for name, items in sections.items():
         text += f',\n"{name}": [\n' + "\n,\n".join(json.dumps({"vhost": "/", **item}) for item in items) + "\n]"
     return text + "}\n"
