@@ -70,8 +70,8 @@ class _Clock:
         if self.seconds is not None:
             self._cpu_deadline = self._cpu_start + self.seconds
         self.outer = _Clock.running
-        _Clock.running = self
         self._is_armed = True
+        _Clock.running = self
         signal.setitimer(signal.ITIMER_REAL, self.seconds or 0, _REPEAT_SECONDS)
 
     def stop(self) -> None:
@@ -179,8 +179,8 @@ def limited(seconds: float, action: Callable[[], T]) -> T | None:
             return limited(seconds, action)
     clock = _Clock(seconds)
     try:
-        clock.start()
         try:
+            clock.start()
             return action()
         finally:
             clock.stop()
@@ -192,3 +192,6 @@ def limited(seconds: float, action: Callable[[], T]) -> T | None:
         if end.clock is not clock:
             raise
         return None
+    finally:
+        # Ctrl-C or a cancellation may have interrupted `stop` too.
+        clock.stop()

@@ -22,6 +22,7 @@ from momlint.base.process_limit import ProcessLimit
 from momlint.cli import main
 from momlint.lint import Options, lint_bytes, merge
 from tests.hostile.fake_time import FakeTime
+from tests.support.cancelling import cancel_after
 from tests.support.timing import HANG_SECONDS, scaled, spin, use_cpu, work_seconds
 
 TRIANGLE = """\
@@ -75,6 +76,20 @@ def test_work_over_the_limit_is_stopped() -> None:
     assert limited(0.2, spin) is None
     assert 0.2 <= cpu_seconds() - started < 5
     assert signal.getitimer(signal.ITIMER_REAL) == (0.0, 0.0)
+
+
+def test_a_cancellation_at_any_point_leaves_no_timer_running() -> None:
+    """A forgotten timer would interrupt later work, or end the process once its handler is gone."""
+
+    def nested() -> object:
+        return limited(600, lambda: with_timer_paused(lambda: limited(600, lambda: "done")))
+
+    point = 1
+    while cancel_after(nested, point):
+        assert signal.setitimer(signal.ITIMER_REAL, 0) == (0.0, 0.0), point
+        assert clock._Clock.running is None, point
+        point += 1
+    assert point > 20
 
 
 def test_time_without_the_cpu_does_not_count() -> None:

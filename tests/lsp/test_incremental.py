@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import random
-import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -15,6 +14,7 @@ from momlint.lsp.folder import Folder
 from momlint.lsp.texts import EditorText
 from tests.source.random_edits import edited
 from tests.support.budget import ALL
+from tests.support.cancelling import cancel_after
 from tests.support.paths import CHECKOUT
 
 #: Valid and invalid topologies of every kind.
@@ -140,30 +140,6 @@ def opened(folder: Path, rng: random.Random) -> dict[str, str]:
 def sessions(folder: Path, seeds: range, edits: int) -> Iterator[None]:
     for seed in seeds:
         yield session(folder / str(seed), random.Random(seed), edits)
-
-
-class _Cancelled(BaseException):
-    """Simulates the cancellation of a job."""
-
-
-def cancel_after(work: Callable[[], object], after: int) -> bool:
-    """Cancel `work` after `after` profiler events. Return whether it was cancelled."""
-    left = after
-
-    def count(*_: object) -> None:
-        nonlocal left
-        left -= 1
-        if left == 0:
-            raise _Cancelled
-
-    sys.setprofile(count)
-    try:
-        work()
-    except _Cancelled:
-        return True
-    finally:
-        sys.setprofile(None)
-    return False
 
 
 def edit_and_cancel(folder: Path, seed: int) -> int:
