@@ -56,7 +56,7 @@ class Tables:
     """The routes to `dest` and the requirements on them.
 
     - `columns`: the paths to `dest` in each colour to check.
-    - `sources`: the brokers whose messages must arrive.
+    - `sources`: the brokers whose messages must arrive. Messages that already arrive from others must still do so.
     - `only_shortest`: next hops must be on shortest paths.
     - `computed`: brokers compute missing routes, and static routes must also be valid under the failures in `besides`.
     - `withdrawn`: a static route is withdrawn while its link is down.
@@ -150,6 +150,8 @@ class RouteSolver:
         self._by_location: defaultdict[int, list[ExistingRoute]] = defaultdict(list)
         for row in tables.rows:
             self._by_location[row.location].append(row)
+        #: The brokers whose messages arrive before the fix, by colour.
+        self._delivering = {colour: self._delivering_locations(colour) for colour in tables.columns}
         for colour in tables.columns:
             self._collect_hops(colour)
         self._sound = self._sound_locations() if tables.only_shortest else frozenset()
@@ -224,11 +226,27 @@ class RouteSolver:
                 del hops[location]
 
     def _is_needed(self, colour: int, location: int) -> bool:
-        """Return whether a broker must have a route in a colour, because it publishes and a path exists."""
+        """Return whether a broker must have a route in a colour, because it publishes or its route works today."""
         tables = self.tables
-        if tables.computed or location not in tables.sources or location in tables.down[colour]:
+        if tables.computed or location in tables.down[colour] or tables.columns[colour].distance[location] is None:
             return False
-        return tables.columns[colour].distance[location] is not None
+        return location in tables.sources or location in self._delivering[colour]
+
+    def _delivering_locations(self, colour: int) -> set[int]:
+        """Return the brokers from which the existing routes lead to the destination, with one next hop at each step."""
+        column = self.tables.columns[colour]
+        senders: defaultdict[int, list[int]] = defaultdict(list)
+        for location, rows in self._by_location.items():
+            next_hops = {row.via for row in rows if colour in row.colours}
+            if len(next_hops) == 1 and (via := next_hops.pop()) in column.cost[location]:
+                senders[via].append(location)
+        delivering: set[int] = set()
+        waiting = [self.tables.dest]
+        while waiting:
+            found = senders.pop(waiting.pop(), [])
+            delivering.update(found)
+            waiting += found
+        return delivering
 
     def _is_wrong(self, colour: int, location: int) -> bool:
         """Return whether the routing entry exists but has no valid next hop."""

@@ -25,6 +25,20 @@ topics: {quotes: {publishers: [west], subscribers: [relay]}}
 routing: {protocol: tables, tables: {west: {relay: [relay, east]}, relay: {east: [east]}}}
 colours: {green: [], red: [west--east]}
 """
+#: One change would end both black holes: let `far` use `east` in `green` and `blue`. But `far` would lose `red`.
+SPARSE_RING = """\
+momlint: 1
+brokers: [hub, west, far, east, leaf]
+links: [[hub, west], [west, far], [far, east], [east, hub], [far, leaf]]
+topics: {quotes: {publishers: [east], subscribers: [hub]}}
+failures:
+  colours: {green: [], red: [far--east], blue: [west--far]}
+  recovery:
+    east: [{to: hub, via: hub, colours: [green, red, blue]}]
+    west: [{to: hub, via: hub, colours: [red]}]
+    far: [{to: hub, via: west, colours: [green, red]}]
+    leaf: [{to: hub, via: far, colours: [blue]}]
+"""
 ONE_WAY_BRIDGE = """\
 momlint: 1
 brokers: [edge, core]
@@ -42,6 +56,13 @@ def test_a_detour_that_serves_a_purpose_stays(run, rest):
     Path("t.yaml").write_text(TRIANGLE + rest)
     assert "it would break west → east" in run("fix", "t.yaml").err
     assert Path("t.yaml").read_text() == TRIANGLE + rest
+
+
+def test_a_larger_fix_is_found_if_the_smallest_would_break_an_unused_path(run):
+    Path("t.yaml").write_text(SPARSE_RING)
+    assert "fixed MOM306" in run("fix", "t.yaml").out
+    assert "MOM306" not in run("check", "t.yaml").out
+    assert run("trace", "t.yaml", "--from", "far", "--to", "hub", "--scenario", "red").code == 0
 
 
 def test_the_route_that_loses_a_moved_message_is_fixed(run):
