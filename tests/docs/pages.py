@@ -1,25 +1,19 @@
-"""Reads the code blocks of the documentation, and runs their commands."""
+"""Reads the code blocks of the documentation."""
 
 from __future__ import annotations
 
-import os
 import re
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 from _pytest.mark.structures import ParameterSet
 
 from tests.support.paths import CHECKOUT
-from tests.support.timing import HANG_SECONDS
 
 DOCUMENTS = sorted([*CHECKOUT.glob("*.md"), *(CHECKOUT / "docs").rglob("*.md"), *(CHECKOUT / "examples").rglob("*.md")])
 WRITTEN = [path for path in DOCUMENTS if path.parent != CHECKOUT / "docs" / "rules"]
 
 _BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-#: Environment variables that affect the output.
-_OUTPUT_VARIABLES = ("COLUMNS", "FORCE_COLOR", "CLICOLOR_FORCE", "MOMLINT_DEBUG")
 
 
 def name(path: Path) -> str:
@@ -52,18 +46,3 @@ def commands(block: str) -> list[tuple[str, str]]:
         elif found:
             found[-1] = (found[-1][0], found[-1][1] + line)
     return found
-
-
-def run(arguments: list[str], folder: Path) -> subprocess.CompletedProcess[str]:
-    environment = {key: value for key, value in os.environ.items() if key not in _OUTPUT_VARIABLES}
-    environment["PYTHONPATH"] = str(CHECKOUT)
-    return subprocess.run(
-        [sys.executable, "-m", "momlint", *arguments],
-        cwd=folder,
-        env=environment,
-        capture_output=True,
-        text=True,
-        encoding="utf-8",
-        check=False,
-        timeout=HANG_SECONDS,
-    )

@@ -10,12 +10,11 @@ import subprocess
 import sys
 import tomllib
 from pathlib import Path
-from typing import Protocol
 
 import pytest
 
-from momlint.cli import main
-from tests.docs.pages import _BLOCK, _OUTPUT_VARIABLES, DOCUMENTS, blocks, commands, name
+from tests.docs.pages import _BLOCK, DOCUMENTS, blocks, commands, name
+from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 from tests.support.renderers import require_renderers
 from tests.support.timing import HANG_SECONDS
@@ -23,28 +22,9 @@ from tests.support.timing import HANG_SECONDS
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 
 
-class Here(Protocol):
-    def __call__(self, *arguments: str) -> tuple[int, str, str]:
-        """Run momlint and return its exit code, standard output and standard error."""
-
-
-@pytest.fixture
-def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Here:
-    """Return a function that runs momlint in a temporary folder, in this process to save start-up time."""
-    monkeypatch.chdir(tmp_path)
-    for variable in _OUTPUT_VARIABLES:
-        monkeypatch.delenv(variable, raising=False)
-
-    def call(*arguments: str) -> tuple[int, str, str]:
-        code = main(arguments)
-        return code, *capsys.readouterr()
-
-    return call
-
-
 @pytest.mark.parametrize("block", blocks("console", apart_from=re.compile(r'^```\w+ title="', re.MULTILINE)))
 @pytest.mark.slow
-def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Here) -> None:
+def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Run) -> None:
     shutil.copytree(CHECKOUT / "examples", tmp_path / "examples")
     wanted = commands(block)
     if any("examples/helm" in command for command, _ in wanted):
@@ -60,7 +40,7 @@ def test_a_command_prints_what_is_shown(block: str, tmp_path: Path, here: Here) 
 
 @pytest.mark.parametrize("block", blocks("yaml", having="momlint: 1"))
 @pytest.mark.slow
-def test_an_example_topology_has_no_errors_or_warnings(block: str, tmp_path: Path, here: Here) -> None:
+def test_an_example_topology_has_no_errors_or_warnings(block: str, tmp_path: Path, here: Run) -> None:
     path = tmp_path / "topology.yaml"
     path.write_text(block, encoding="utf-8")
     code, out, _ = here("check", "--fail-on", "warning", str(path))

@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import commands, name, run
+from tests.docs.pages import commands, name
 from tests.docs.walking import Step, Walk, steps
+from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
@@ -24,18 +25,23 @@ WALKTHROUGHS = [
 
 
 @pytest.mark.slow
-def test_the_readme_opens_with_the_file_that_its_first_command_checks_and_one_more_line() -> None:
+def test_the_readme_opens_with_the_file_that_its_first_command_checks_and_one_more_line(
+    here: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(CHECKOUT)
     example = "examples/first/topology.yaml"
     topology, _, set_up, *_ = steps(CHECKOUT / "README.md")
     assert topology.body.splitlines()[:-1] == (CHECKOUT / example).read_text(encoding="utf-8").splitlines()
     assert f"momlint check {example}" in set_up.body.splitlines()[0]
-    (verdict,) = re.findall("^Proved: .*", run(["check", "--no-cache", example], CHECKOUT).stdout, re.MULTILINE)
+    (verdict,) = re.findall("^Proved: .*", here("check", example).out, re.MULTILINE)
     assert f"`{verdict}`" in (CHECKOUT / "README.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", WALKTHROUGHS, ids=name)
-def test_a_walkthrough_prints_the_documented_output(path: Path, tmp_path: Path) -> None:
+def test_a_walkthrough_prints_the_documented_output(
+    path: Path, here: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     walk, blocks = Walk(tmp_path, path.read_text(encoding="utf-8")), steps(path)
     done = 0
     for step, after in zip(blocks, [*blocks[1:], Step("", "", "", 0)], strict=True):
@@ -47,9 +53,10 @@ def test_a_walkthrough_prints_the_documented_output(path: Path, tmp_path: Path) 
                     continue
                 program, *arguments = shlex.split(command)
                 assert program == "momlint"
-                ran = run(arguments, walk.folder)
-                assert ran.returncode in {0, 1, 3}, ran.stderr
-                assert shown.rstrip() == ran.stdout.rstrip(), f"{name(path)}:{step.line}: {command}"
+                monkeypatch.chdir(walk.folder)
+                ran = here(*arguments)
+                assert ran.code in {0, 1, 3}, ran.err
+                assert shown.rstrip() == ran.out.rstrip(), f"{name(path)}:{step.line}: {command}"
                 done += 1
             if "$ momlint init\n" in step.body and after.language == "yaml" and not after.title:
                 assert after.body in (walk.folder / "topology.yaml").read_text(encoding="utf-8"), "the draft differs"

@@ -62,28 +62,27 @@ def test_diagnostics_follow_edits(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("text", "codes"),
-    [
-        ("momlint: 1\nbrokers: {a: , b\nlinks: [", ["MOM101"]),
-        ("momlint: 1\n\tbrokers: {}\n", ["MOM101"]),
-        ("momlint: 1\nbrokers: {a: , a: }\n", ["MOM103"]),
-        ("momlint: 1\nbrokers: {{ x }}\n", ["MOM107"]),
-        ("momlint: 1\nbrokers: 3\n", ["MOM102"]),
-    ],
-)
-@pytest.mark.exhaustive(3)
-def test_broken_text_gives_its_finding(tmp_path: Path, text: str, codes: list[str]) -> None:
+def test_broken_text_gives_its_finding(tmp_path: Path) -> None:
+    codes = {
+        "momlint: 1\nbrokers: {a: , b\nlinks: [": "MOM101",
+        "momlint: 1\n\tbrokers: {}\n": "MOM101",
+        "momlint: 1\nbrokers: {a: , a: }\n": "MOM103",
+        "momlint: 1\nbrokers: {{ x }}\n": "MOM107",
+        "momlint: 1\nbrokers: 3\n": "MOM102",
+    }
+
     async def scenario(editor: Editor) -> None:
-        editor.open("a.yaml", text)
-        found = await editor.codes("a.yaml")
-        assert set(codes) <= set(found)
-        assert "MOM902" not in found
-        # Other requests also handle the invalid text.
-        for where in (lsp.Position(0, 0), lsp.Position(1, 12), lsp.Position(99, 99)):
-            await editor.hover("a.yaml", where)
-            assert await editor.definition("a.yaml", where) == []
-            await editor.complete("a.yaml", where)
+        for number, (text, code) in enumerate(codes.items()):
+            name = f"{number}.yaml"
+            editor.open(name, text)
+            found = await editor.codes(name)
+            assert code in found, text
+            assert "MOM902" not in found, text
+            # Other requests also handle the invalid text.
+            for where in (lsp.Position(0, 0), lsp.Position(1, 12), lsp.Position(99, 99)):
+                await editor.hover(name, where)
+                assert await editor.definition(name, where) == []
+                await editor.complete(name, where)
 
     run(tmp_path, scenario)
 
@@ -140,15 +139,14 @@ def test_rename_changes_only_the_name(tmp_path: Path, line_end: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("new", "why"),
-    [("paris", "broker `paris` already exists"), ("", "must not be empty"), ("a\nb", "printable")],
-)
-def test_an_invalid_name_is_refused(tmp_path: Path, new: str, why: str) -> None:
+def test_an_invalid_name_is_refused(tmp_path: Path) -> None:
+    refusals = {"paris": "broker `paris` already exists", "": "must not be empty", "a\nb": "printable"}
+
     async def scenario(editor: Editor) -> None:
         editor.open("a.yaml", RIGHT)
-        with pytest.raises(JsonRpcException, match=why):
-            await editor.rename("a.yaml", editor.at("a.yaml", "berlin"), new)
+        for new, why in refusals.items():
+            with pytest.raises(JsonRpcException, match=why):
+                await editor.rename("a.yaml", editor.at("a.yaml", "berlin"), new)
 
     run(tmp_path, scenario)
 

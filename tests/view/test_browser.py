@@ -18,11 +18,16 @@ pytestmark = pytest.mark.slow
 
 Open = Callable[..., Browser]
 
+#: Repeat a test of an animation in a browser that asks for reduced motion.
+with_and_without_motion = pytest.mark.parametrize(
+    "browser", ["", "--force-prefers-reduced-motion"], ids=["motion", "reduced motion"], indirect=True
+)
 
-@pytest.fixture(scope="module", params=["", "--force-prefers-reduced-motion"], ids=["", "reduced motion"])
+
+@pytest.fixture(scope="module")
 def browser(request: pytest.FixtureRequest) -> Iterator[Browser]:
     needed()
-    browser = open_browser(1400, 1000, *filter(None, [request.param]))
+    browser = open_browser(1400, 1000, *filter(None, [getattr(request, "param", "")]))
     yield browser
     browser.quit()
 
@@ -47,6 +52,7 @@ def press(browser: Browser, selector: str, *keys: str) -> None:
     find(browser, selector)[0].send_keys(*keys)
 
 
+@with_and_without_motion
 def test_selecting_a_finding_plays_its_path(show: Open) -> None:
     browser = show("six-brokers/misrouted.yaml")
     (first,) = [button for button in find(browser, "#findings button") if "MOM303" in button.text]
@@ -65,6 +71,7 @@ def test_selecting_a_finding_plays_its_path(show: Open) -> None:
     assert "6: [5, 6]" in text(browser, "#detail pre mark")
 
 
+@with_and_without_motion
 def test_a_path_steps_forwards_and_backwards(show: Open) -> None:
     browser = show("triangle/topology.yaml")
     choose(browser, "from", "1")

@@ -16,6 +16,7 @@ from momlint.inputs.units import units_of
 from momlint.lint import Options
 from momlint.workers.inventory import check_output, tables_of, write_inventory
 from momlint.workers.inventory_rows import TABLES
+from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import write
 from tests.workers.topologies import write_many
@@ -119,7 +120,7 @@ def read(folder: Path, table: str) -> list[dict[str, Any]]:
 
 @pytest.mark.slow
 def test_spark_writes_the_same_rows_as_a_local_run(spark: OnSpark, tmp_path: Path) -> None:
-    paths = write_many(tmp_path / "many", 40, broken_every=10, fault_every=5)
+    paths = write_many(tmp_path / "many", 40 if ALL else 10, broken_every=10, fault_every=5)
     out = tmp_path / "tables"
     failures = write_inventory(spark, [*paths, str(tmp_path / "gone.yaml")], Options(), str(out))
     assert failures == [f"{tmp_path}/gone.yaml: No such file or directory"]

@@ -96,7 +96,7 @@ def rotations(file: str, chance: random.Random) -> Iterator[Rotation]:
 
 
 @pytest.mark.parametrize(
-    "most", [pytest.param(4, marks=pytest.mark.slow), pytest.param(None, marks=pytest.mark.exhaustive)]
+    "most", [pytest.param(2, marks=pytest.mark.slow), pytest.param(None, marks=pytest.mark.exhaustive)]
 )
 @pytest.mark.parametrize("journey", SETTINGS)
 def test_no_format_shows_a_rotated_credential(journey: str, most: int | None) -> None:

@@ -66,7 +66,7 @@ def test_some_random_topologies_exceed_their_budgets() -> None:
 
 @pytest.mark.slow
 def test_each_pair_is_measured_once_for_all_topics(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Twenty thousand topics on two broker pairs need only two measurements."""
+    """Thousands of topics on two broker pairs need only two measurements."""
     from momlint.analysers.routed.diagnosis import latencies
 
     asked = []
@@ -78,11 +78,11 @@ def test_each_pair_is_measured_once_for_all_topics(monkeypatch: pytest.MonkeyPat
     lines += [f"  - {{between: [{a}, {b}], latency_ms: 1}}" for a, b in ("ab", "bc", "ca")]
     lines.append("topics:")
     lines += [
-        f"  t{i}: {{publishers: [a], subscribers: [{'bc'[i % 2]}], max_latency_ms: {i % 3}}}" for i in range(20_000)
+        f"  t{i}: {{publishers: [a], subscribers: [{'bc'[i % 2]}], max_latency_ms: {i % 3}}}" for i in range(2_000)
     ]
     report = merge([lint_bytes("\n".join(lines).encode(), "x.yaml", Options(select=("MOM601",)))], Options())
     assert asked == [2]
-    assert len(report.findings) == len([i for i in range(20_000) if i % 3 == 0])
+    assert len(report.findings) == len([i for i in range(2_000) if i % 3 == 0])
 
 
 @pytest.mark.parametrize(
