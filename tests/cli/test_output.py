@@ -78,7 +78,7 @@ def test_the_report_is_written_with_enough_space(topology: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGTERM, signal.SIGINT])
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive
 def test_a_signal_never_leaves_a_partial_report(end: signal.Signals, topology: Path) -> None:
     """The report is either old or new. Only SIGKILL may leave a temporary file."""
     report = topology.parent / "report"

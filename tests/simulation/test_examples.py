@@ -177,6 +177,7 @@ def took(outcome: DeliveryOutcome) -> float:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_relative_cost_of_policies() -> None:
     """The policies compare as the simulation documentation describes."""
     small, large = (

@@ -289,7 +289,8 @@ def test_a_broker_fails() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("script", ["short-outage", pytest.param("long-outage", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("script", ["short-outage", "long-outage"])
+@pytest.mark.exhaustive(2)
 def test_the_command(script: str, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     arguments = ["simulate", str(SIX), "--failures", str(SIX.parent / f"{script}.txt"), "--until", "80"]
     assert main([*arguments, "-f", "json"]) == 0

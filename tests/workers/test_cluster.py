@@ -20,7 +20,6 @@ import pytest
 from momlint.lint import Options
 from momlint.workers import ShardLimits
 from momlint.workers.tables import CheckBlocks
-from tests.support.budget import ALL
 from tests.support.checking import check_files, lint_files
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, scaled
@@ -33,9 +32,13 @@ from tests.workers.topologies import planned, write_many
 if TYPE_CHECKING:
     from tests.workers.cluster import Cluster
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.exhaustive,
+    pytest.mark.skipif(sys.platform != "linux", reason="reads /proc"),
+]
 
-COUNT = 200 if ALL else 24
+COUNT = 200
 
 
 @pytest.fixture(scope="module")
@@ -101,7 +104,6 @@ def test_a_standalone_cluster_gives_the_same_report(cluster: Cluster, many: Path
     assert f" ran {count} shards in " in workers
 
 
-@pytest.mark.exhaustive
 def test_remote_tables_start_spark_on_demand(cluster: Cluster, tmp_path: Path) -> None:
     (tmp_path / "plan").mkdir()
     text = planned(tmp_path / "plan", 100.0)
@@ -140,7 +142,6 @@ def check_on_spark(file: Path, master: str, gate: Path) -> dict[str, str]:
     return rendered(report)
 
 
-@pytest.mark.exhaustive
 def test_two_workers_run_colour_shards_and_one_may_die(needs_spark: None, tmp_path: Path) -> None:
     from tests.workers.cluster import Cluster
 
@@ -173,7 +174,6 @@ def shards_are_running(cluster: Cluster) -> bool:
     )
 
 
-@pytest.mark.exhaustive
 def test_a_shard_that_always_hangs_is_exit_3(cluster: Cluster, tmp_path: Path) -> None:
     paths = write_many(tmp_path, 7)  # the eighth file would have a fault
     alone = check(Path(paths[0]).parent)
@@ -189,7 +189,6 @@ def test_a_shard_that_always_hangs_is_exit_3(cluster: Cluster, tmp_path: Path) -
     assert len(rest) == len(json.loads(alone.stdout)["findings"])
 
 
-@pytest.mark.exhaustive
 def test_an_interrupt_leaves_nothing_running(cluster: Cluster, tmp_path: Path) -> None:
     (tmp_path / HANGING).touch()
     options = ["--runner", "spark", "--spark", cluster.master, *hanging_workers(tmp_path)]
@@ -222,7 +221,6 @@ def test_an_interrupt_leaves_nothing_running(cluster: Cluster, tmp_path: Path) -
     assert cluster.executors() == []
 
 
-@pytest.mark.exhaustive
 def test_workers_use_the_interpreter_from_an_archive(cluster: Cluster, many: Path, tmp_path: Path) -> None:
     archive = packed_environment(tmp_path)
     program = (
@@ -286,7 +284,6 @@ def packed_environment(folder: Path) -> Path:
     return Path(shutil.make_archive(str(folder / "environment"), "gztar", root))
 
 
-@pytest.mark.exhaustive
 def test_a_local_cluster_gives_the_same_report(needs_spark: None, many: Path, expected: str) -> None:
     import pyspark
 
@@ -301,7 +298,6 @@ def test_a_local_cluster_gives_the_same_report(needs_spark: None, many: Path, ex
     assert ran.returncode == 1
 
 
-@pytest.mark.exhaustive
 def test_a_cluster_without_workers_is_reported(needs_spark: None, tmp_path: Path) -> None:
     from tests.workers.cluster import Cluster
 

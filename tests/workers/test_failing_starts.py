@@ -60,7 +60,7 @@ def test_a_setting_that_spark_refuses(needs_spark: None, tmp_path: Path) -> None
         ("spark.serializer=no.such.Class", "java.lang.ClassNotFoundException: no.such.Class"),
     ],
 )
-@pytest.mark.exhaustive(2)
+@pytest.mark.exhaustive
 def test_settings_that_spark_refuses_once_it_has_started(
     setting: str, words: str, needs_spark: None, tmp_path: Path
 ) -> None:
@@ -167,6 +167,7 @@ print(threading.active_count())
 """
 
 
+@pytest.mark.exhaustive
 def test_no_thread_outlives_its_session(needs_spark: None) -> None:
     assert subprocess.check_output([sys.executable, "-c", ENDED_SESSION, str(HANG_SECONDS)], text=True) == "1\n"
 

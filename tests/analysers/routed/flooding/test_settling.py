@@ -136,7 +136,7 @@ def test_small_networks_converge(links: tuple[tuple[int, int], ...], brokers: bo
 
 @pytest.mark.slow
 @pytest.mark.parametrize("brokers", [False, True])
-@pytest.mark.exhaustive(2)
+@pytest.mark.exhaustive
 def test_full_mesh_of_four_converges(brokers: bool) -> None:
     assert explored(world(COMPLETE, brokers=brokers)) == {}
 
