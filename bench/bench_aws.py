@@ -17,9 +17,9 @@ from pathlib import Path
 
 import momlint
 from momlint.findings import Report
-from momlint.products.aws.filters.examples import forget_answers
-from tests.products.aws.deployments import Deployment, random_deployment
-from tests.products.aws.large_filters import FANS, LISTS, fan, long_list
+from momlint.readers.products.aws.filters.examples import forget_answers
+from tests.readers.products.aws.deployments import Deployment, random_deployment
+from tests.readers.products.aws.large_filters import FANS, LISTS, fan, long_list
 from tests.support.repositories import write
 
 RESOURCES, FILTERS, VALUES = (500, 5_000), (20, 200), (200, 2_000)

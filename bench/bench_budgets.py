@@ -28,8 +28,8 @@ from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.findings import Place
-from momlint.topology.resolved import Broker, Colour, Link, Topic, Topology
-from momlint.topology.takeover import FailoverTargets
+from momlint.model.topology.resolved import Broker, Colour, Link, Topic, Topology
+from momlint.model.topology.takeover import FailoverTargets
 
 NOWHERE = Place(0, ())
 

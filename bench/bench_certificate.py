@@ -24,8 +24,8 @@ from momlint.analysers.routed.certificate.given import States
 from momlint.analysers.routed.certificate.make import certify
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.recovery.attach import attach_recovery
-from momlint.topology import LoadedTopology, load_source, read_file
-from momlint.topology.resolved import Topology
+from momlint.model.topology import LoadedTopology, load_source, read_file
+from momlint.model.topology.resolved import Topology
 
 #: Prints CPU seconds and peak MB. It reads /proc, because rusage includes the parent's memory.
 _REPORT = (

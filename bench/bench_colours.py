@@ -23,7 +23,7 @@ import numpy as np
 from momlint.analysers.routed.recovery.planning import plan
 from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.findings import Place
-from momlint.topology.resolved import Broker, Colour, Link, Topology
+from momlint.model.topology.resolved import Broker, Colour, Link, Topology
 
 HERE = Place(0, ())
 

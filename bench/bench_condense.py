@@ -21,7 +21,7 @@ from bench.chart import Line, line_chart
 from momlint.analysers.routed.recovery.planning import plan
 from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.findings import Place
-from momlint.topology.resolved import Broker, Link, Tolerate, Topology
+from momlint.model.topology.resolved import Broker, Link, Tolerate, Topology
 
 NOWHERE = Place(0, ())
 DEGREE = 4

@@ -14,12 +14,12 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from statistics import mean, median
 
+from momlint.analysers.simulation.designs import POLICIES, SimulatedDesign, setting_of
+from momlint.analysers.simulation.outcomes import DeliveryOutcome
+from momlint.analysers.simulation.running import run
+from momlint.analysers.simulation.steps import ScriptNames, Step, read_script
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from momlint.simulation.designs import POLICIES, SimulatedDesign, setting_of
-from momlint.simulation.outcomes import DeliveryOutcome
-from momlint.simulation.running import run
-from momlint.simulation.steps import ScriptNames, Step, read_script
+from momlint.readers.inputs.opening import open_bytes
 
 REPORT = Path(__file__).parents[1] / "examples" / "sites" / "report"
 SCRIPTS = ("one-publisher", "two-publishers", "three-publishers")

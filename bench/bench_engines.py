@@ -25,7 +25,7 @@ from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted, RoutingQuery
 from momlint.findings import Place
-from momlint.topology.resolved import Broker, Colour, Link, Topology
+from momlint.model.topology.resolved import Broker, Colour, Link, Topology
 
 
 def random_topology(n: int, *, colours: bool, seed: int = 1) -> Topology:

@@ -24,7 +24,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from bench.large_estate import write_estate
-from tests.workers.topologies import large_topology, write_many
+from tests.run.workers.topologies import large_topology, write_many
 
 ROOT = str(Path(__file__).parents[1])
 _TICKS = os.sysconf("SC_CLK_TCK")
@@ -215,7 +215,7 @@ def estate(cores: int) -> None:
 
 
 def executors(count: int) -> None:
-    from tests.workers.cluster import Cluster
+    from tests.run.workers.cluster import Cluster
 
     with tempfile.TemporaryDirectory() as work, tempfile.TemporaryDirectory() as place:
         few, many = Path(work) / "few", Path(work) / "many"

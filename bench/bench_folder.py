@@ -17,7 +17,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.workers.topologies import write_many
+from tests.run.workers.topologies import write_many
 
 ROOT = str(Path(__file__).parents[1])
 

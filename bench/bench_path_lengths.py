@@ -18,7 +18,7 @@ from bench.bench_condense import DEGREE, regular_topology
 from bench.chart import Line, line_chart
 from momlint.analysers.routed.recovery.lookup import look_up
 from momlint.analysers.routed.recovery.planning import plan
-from momlint.topology.resolved import Topology
+from momlint.model.topology.resolved import Topology
 
 BROKERS = 32
 

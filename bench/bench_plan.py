@@ -23,7 +23,7 @@ import rustworkx
 from bench.bench_condense import regular_topology
 from momlint.analysers.routed.recovery.planning import plan
 from momlint.analysers.routed.recovery.write import write_recovery
-from momlint.topology.resolved import Topology
+from momlint.model.topology.resolved import Topology
 
 
 def topology_text(topology: Topology) -> str:

@@ -21,7 +21,7 @@ from pathlib import Path
 from bench.bench_condense import regular_topology
 from bench.bench_folder import ROOT, cost
 from bench.bench_plan import topology_text
-from momlint.topology import Topology
+from momlint.model.topology import Topology
 
 
 def topics_text(brokers: list[str], count: int) -> str:

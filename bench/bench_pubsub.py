@@ -20,9 +20,9 @@ from momlint.analysers.clients.form import PubsubModel
 from momlint.analysers.clients.queries import invariant_of
 from momlint.analysers.clients.read import read
 from momlint.analysers.clients.states import ClientQuery
+from momlint.analysers.solving.limits import GaveUp, SolverLimits
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from momlint.solving.limits import GaveUp, SolverLimits
+from momlint.readers.inputs.opening import open_bytes
 
 #: (clients of the property, notify, messages, workers, states).
 SMALL = [

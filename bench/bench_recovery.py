@@ -29,10 +29,8 @@ import networkx as nx
 import numpy as np
 
 from bench.bench_condense import DEGREE, regular_topology
-from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from momlint.simulation.faults import FailingElement, Incident, read_faults
-from momlint.simulation.overlays import (
+from momlint.analysers.simulation.faults import FailingElement, Incident, read_faults
+from momlint.analysers.simulation.overlays import (
     NO_HOP,
     Cable,
     PacketFlow,
@@ -41,9 +39,11 @@ from momlint.simulation.overlays import (
     shortest_hops,
     topology_of,
 )
-from momlint.simulation.recovering import PROTOCOLS, RecoveryOutcome, recover
-from momlint.simulation.rrl import layers_of
-from momlint.topology.sections.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
+from momlint.analysers.simulation.recovering import PROTOCOLS, RecoveryOutcome, recover
+from momlint.analysers.simulation.rrl import layers_of
+from momlint.base.access import Access
+from momlint.model.topology.sections.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
+from momlint.readers.inputs.opening import open_bytes
 
 EXAMPLES = Path(__file__).parents[1] / "examples" / "simulation"
 BROKERS = 32
@@ -213,7 +213,7 @@ def show_paths(graphs: int, plots: Path | None) -> None:
     print(f"| paths over the busiest link, at most | {' | '.join(str(max(busiest[name])) for name in names)} |")
     print(f"| not served | {' | '.join(f'{unserved[name]:,}' for name in names)} |")
     if plots is not None:
-        from momlint.simulation.plots import plot_hops
+        from momlint.analysers.simulation.plots import plot_hops
 
         (plots / "path-lengths.svg").write_text(plot_hops(hops), encoding="utf-8")
 
@@ -290,7 +290,7 @@ def show_timers(seeds: int, plots: Path | None) -> None:
                 curves.setdefault(f"{scene}, {'adaptive' if adaptive else 'fixed'}", []).append((delay, alarms))
             print(f"| {scene} | {heartbeat:g} | {2 / heartbeat:.0f} % | {' | '.join(cells)} |")
     if plots is not None:
-        from momlint.simulation.plots import plot_timers
+        from momlint.analysers.simulation.plots import plot_timers
 
         (plots / "timers.svg").write_text(plot_timers(curves), encoding="utf-8")
 

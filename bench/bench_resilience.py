@@ -28,7 +28,7 @@ from momlint.analysers.routed.questions.failures import Smallest, Tolerated
 from momlint.analysers.routed.smt import SmtEngine
 from momlint.findings import Place, Report
 from momlint.lint import Options, lint_bytes, merge
-from momlint.topology.resolved import Broker, Link, Tolerate, Topology
+from momlint.model.topology.resolved import Broker, Link, Tolerate, Topology
 
 
 def overlay(graph: nx.Graph) -> tuple[Overlay, Elements]:

@@ -144,8 +144,8 @@ def marked(overlay: Overlay, pairs: Sequence[tuple[int, int]]) -> int:
 def topics() -> None:
     """Print the remaining pairs and rendering times for fifty brokers, with and without sub-path detection."""
     from momlint.analysers.routed.smv.models import render_overlay
+    from momlint.model.topology import load_source
     from momlint.source import read_source
-    from momlint.topology import load_source
 
     path = ROOT / "examples" / "fifty-brokers" / "topology.yaml"
     (loaded,) = load_source(read_source(path.read_bytes(), str(path)))
@@ -180,7 +180,7 @@ def child(engine: str, file: str) -> None:
         overlay: Overlay = pickle.load(stream)
     if engine == "nusmv, one specification per pair":
         from momlint.analysers.routed.smv.models import render_overlay
-        from momlint.solving.nusmv import find_nusmv, run
+        from momlint.analysers.solving.nusmv import find_nusmv, run
 
         answers = run(
             find_nusmv(), render_overlay(overlay, numbered(overlay), all_pairs=True, loops=False), traces=False
@@ -189,7 +189,7 @@ def child(engine: str, file: str) -> None:
         return
     if engine == "nusmv, literal model":
         from momlint.analysers.routed.smv.models import render_overlay
-        from momlint.solving.nusmv import find_nusmv, run
+        from momlint.analysers.solving.nusmv import find_nusmv, run
 
         text = render_overlay(overlay, numbered(overlay), all_pairs=True, loops=False, literal=True)
         print("Proved" if all(answer.holds for answer in run(find_nusmv(), text, traces=False)) else "Refuted")

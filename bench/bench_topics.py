@@ -25,11 +25,11 @@ from typing import TypeVar
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.superpaths import super_paths
 from momlint.findings import Report
-from momlint.inputs.opened import Opened
 from momlint.lint import Options, report_on
+from momlint.model.topology import LoadedTopology, load_source
+from momlint.readers.inputs.opened import Opened
 from momlint.report import render
 from momlint.source import Source, read_source
-from momlint.topology import LoadedTopology, load_source
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 GENERATE = CHECKOUT / "examples" / "fifty-brokers" / "generate.py"

@@ -29,7 +29,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.base.recording import TICK_NANOSECONDS
-from momlint.inputs.discovery.discover import discover
+from momlint.readers.inputs.discovery.discover import discover
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from momlint.api import check, check_text
     from momlint.base.errors import MomlintError, UsageError
     from momlint.findings import Finding, Position, Related, Report, Severity, Span, Summary, Witness
-    from momlint.verdict import (
+    from momlint.findings.verdict import (
         Assumption,
         Coverage,
         Evidence,
@@ -61,8 +61,10 @@ __all__ = [
 _ELSEWHERE = {
     **dict.fromkeys(("check", "check_text"), "api"),
     **dict.fromkeys(("MomlintError", "UsageError"), "base.errors"),
-    **dict.fromkeys(("Verdict", "Status", "State", "Property", "PropertyState", "RequirementState"), "verdict"),
-    **dict.fromkeys(("Assumption", "Coverage", "Evidence", "Omission", "RequiredClient"), "verdict"),
+    **dict.fromkeys(
+        ("Verdict", "Status", "State", "Property", "PropertyState", "RequirementState"), "findings.verdict"
+    ),
+    **dict.fromkeys(("Assumption", "Coverage", "Evidence", "Omission", "RequiredClient"), "findings.verdict"),
 }
 
 

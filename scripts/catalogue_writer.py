@@ -1,4 +1,4 @@
-"""Writes a catalogue for the scripts that generate one. `momlint.products.catalogues` defines the format."""
+"""Writes a catalogue for the scripts that generate one. `momlint.readers.products.catalogues` defines the format."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from momlint.products.catalogues import Definition, ValueType
+from momlint.readers.products.catalogues import Definition, ValueType
 
-FOLDER = Path(__file__).resolve().parent.parent / "momlint" / "products" / "catalogues"
+FOLDER = Path(__file__).resolve().parent.parent / "momlint" / "readers" / "products" / "catalogues"
 
 
 def write_catalogue(

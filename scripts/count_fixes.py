@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from tests.fixing.counting import DAMAGES, Outcome, outcomes
+from tests.tools.fixing.counting import DAMAGES, Outcome, outcomes
 
 #: The column headings.
 _HEAD = ("faults", "topologies", "fixed", "minimal", "rows", "fewest", "worse")

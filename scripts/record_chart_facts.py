@@ -6,7 +6,7 @@ Each subfolder of FOLDER holds one version of the chart ``kafka`` or ``rabbitmq`
 ``NOTES.txt``, which fails for some valid values in old versions.
 
 The record holds only our values and the names, listeners, users and replicas that result.
-`tests/formats/kubernetes/test_chart_facts.py` compares the adapters with it.
+`tests/readers/formats/kubernetes/test_chart_facts.py` compares the adapters with it.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from typing import Any
 
 import yaml
 
-RECORD = Path(__file__).parents[1] / "tests/formats/kubernetes/chart_facts.jsonl"
+RECORD = Path(__file__).parents[1] / "tests/readers/formats/kubernetes/chart_facts.jsonl"
 RELEASES_PER_VERSION = 6
 PROTOCOLS = ["PLAINTEXT", "SASL_PLAINTEXT", "SASL_SSL", "SSL"]
 SHARED: dict[str, list[Any]] = {

@@ -18,8 +18,8 @@ from pathlib import Path
 ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT))
 
-from tests.studio.serving import studio  # noqa: E402
-from tests.view.browsers import Browser, open_browser  # noqa: E402
+from tests.tools.studio.serving import studio  # noqa: E402
+from tests.tools.view.browsers import Browser, open_browser  # noqa: E402
 
 IMAGES = ROOT / "docs" / "images"
 

@@ -1,7 +1,7 @@
 """Generate the catalogue of ``broker.xml`` from the ``artemis-server`` jars of several releases, oldest first.
 
 The names and types come from the XML schema. The ranges come from the validators that the broker's parser calls, which
-`javap` shows. `momlint.products.artemis.schema` describes the names.
+`javap` shows. `momlint.readers.products.artemis.schema` describes the names.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from xml.etree import ElementTree as ET
 
 from catalogue_writer import write_catalogue
 
-from momlint.products.catalogues import Definition, ValueType
+from momlint.readers.products.catalogues import Definition, ValueType
 
 _WHOLE = ValueType("integer", "[-+]?[0-9]+", "a whole number")
 _SIZE = ValueType("size", r"(?i:[-+]?[0-9]+ *(?:[kmg]i?)?b?)", "a size, such as `100MB`,")

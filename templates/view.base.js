@@ -1,4 +1,4 @@
-// Shared state and helpers. momlint/view/page.py joins the view.*.js files into one scope.
+// Shared state and helpers. momlint/tools/view/page.py joins the view.*.js files into one scope.
 
 const SVG = "http://www.w3.org/2000/svg";
 const SIGNS = { ok: "", moved: "~", lost: "×", cut: "–", many: "2+", endless: "∞", exempt: "·", late: ">", blocked: "⊘", leaks: "!", open: "?" };

@@ -11,9 +11,9 @@ from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.findings import Finding
+from momlint.model.topology import load_source
+from momlint.model.topology.resolved import Topology
 from momlint.source import read_source
-from momlint.topology import load_source
-from momlint.topology.resolved import Topology
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 

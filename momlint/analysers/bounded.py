@@ -12,10 +12,10 @@ from contextlib import contextmanager
 from typing import Final, TypeVar
 
 from momlint.analysers.interface import Request
+from momlint.analysers.solving.limits import GaveUp
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.solving.limits import GaveUp
 
 _Fault = TypeVar("_Fault", bound=str)
 _Trace = TypeVar("_Trace")

@@ -21,7 +21,7 @@ from momlint.base.errors import InternalError
 from momlint.base.faults import reasons_by_kind
 from momlint.base.phrasing import phrases_in, reason_of
 from momlint.findings import RENAMED_RULES, Severity
-from momlint.meaning import Meaning
+from momlint.findings.meaning import Meaning
 
 if TYPE_CHECKING:
     from momlint.findings import Draft, Finding, Problem

@@ -17,9 +17,9 @@ from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, Problem, Proof, ProvedStatement, Summary
-from momlint.topology.load import LoadedTopology
-from momlint.topology.resolved import Topic
-from momlint.verdict import Property
+from momlint.findings.verdict import Property
+from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.resolved import Topic
 
 _SECONDS = 60.0
 _REQUIRED = ProvedStatement("required route can deliver a message", "required routes can deliver a message")

@@ -11,12 +11,12 @@ from typing import NamedTuple
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import phrase, reason_of
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.network.content import ContentNetwork, Example, Path, passage_of
-from momlint.network.locations import At
-from momlint.network.model import Cause
-from momlint.network.network import Link
-from momlint.topology.resolved import Topic
-from momlint.topology.resolved_messages import RequiredMessage
+from momlint.model.network.content import ContentNetwork, Example, Path, passage_of
+from momlint.model.network.locations import At
+from momlint.model.network.model import Cause
+from momlint.model.network.network import Link
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.resolved_messages import RequiredMessage
 
 #: How many other filters a finding names, if the message misses them as narrowly.
 _MAX_RIVALS = 5

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Witness
-from momlint.topology.resolved import Colour
+from momlint.model.topology.resolved import Colour
 
 #: The message describes this many groups of routes, and counts the rest.
 _MAX_GROUPS = 3

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from momlint.base.access import open_regular
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 
 def digest(file: str) -> str:

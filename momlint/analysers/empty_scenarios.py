@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Witness
-from momlint.topology.resolved import Colour, Topology
+from momlint.model.topology.resolved import Colour, Topology
 
 
 def empty_colour(colour: Colour, stranded: Sequence[str]) -> Draft:

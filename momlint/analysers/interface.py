@@ -15,7 +15,7 @@ from momlint.findings import Draft, Place, Proof, RelatedDraft, ReportSection, S
 
 if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 EngineChoice: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]
 #: Recovery tables by URL, in the analyser's own format.
@@ -23,7 +23,7 @@ Tables: TypeAlias = Mapping[str, Any]
 
 
 class FleetServices(NamedTuple):
-    """Optional services that `momlint.workers` provides to an analyser.
+    """Optional services that `momlint.run.workers` provides to an analyser.
 
     `spread` distributes queries to workers (see `momlint.analysers.routed.questions.spread`). `excerpts` holds
     what workers found in recovery tables, by file and index of the topology (see `momlint.analysers.routed.stages`).

@@ -12,9 +12,9 @@ from itertools import islice
 from typing import Final
 
 from momlint.findings import CheckedRequirement
-from momlint.topology.load import LoadedTopology
-from momlint.topology.resolved import Topic, Topology
-from momlint.verdict import ExemptRoute, RequiredClient
+from momlint.findings.verdict import ExemptRoute, RequiredClient
+from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.resolved import Topic, Topology
 
 #: The sections in which a dropped entry can change the result for any requirement.
 _NEEDED_SECTIONS: Final = (

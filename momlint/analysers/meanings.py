@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from momlint.meaning import FindingRole, Hypothesis, LinkEffect, Meaning
-from momlint.verdict import Condition, Property
+from momlint.findings.meaning import FindingRole, Hypothesis, LinkEffect, Meaning
+from momlint.findings.verdict import Condition, Property
 
 #: An entry of ``by_reason`` that has one of these keys replaces all of them.
 _EFFECT_KEYS: Final = ("refutes", "doubts", "unaffected", "role", "link")

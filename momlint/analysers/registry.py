@@ -9,7 +9,7 @@ from momlint.analysers.interface import Analyser, Analysis, FleetServices, Reque
 from momlint.base.loading import load
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,9 +16,9 @@ from itertools import combinations
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from momlint.topology.resolved import Tolerate, Topology
-from momlint.topology.takeover import Role
-from momlint.topology.tolerated import ToleratedCase, subsets, weighted_overlaps
+from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.takeover import Role
+from momlint.model.topology.tolerated import ToleratedCase, subsets, weighted_overlaps
 
 
 class _Process(NamedTuple):

@@ -65,7 +65,7 @@ class DeclaredFault(NamedTuple):
     #: The field of the message that holds the wrong value.
     wrong_field: str = ""
     traits: frozenset[FaultTrait] = frozenset()
-    #: The `momlint.verdict.Omission` of a declared link that was not checked for this reason.
+    #: The `momlint.findings.verdict.Omission` of a declared link that was not checked for this reason.
     omission: str = ""
 
 

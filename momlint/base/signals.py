@@ -1,7 +1,7 @@
 """Turns termination signals into an exception, so that clean-up code runs.
 
-Child programs end with momlint (see `momlint.solving.nusmv` and `momlint.workers.child`). Temporary files and Java
-processes do not, so create them inside `raising_on_termination`. This module imports nothing from momlint.
+Child programs end with momlint (see `momlint.analysers.solving.nusmv` and `momlint.run.workers.child`). Temporary files
+and Java processes do not, so create them inside `raising_on_termination`. This module imports nothing from momlint.
 """
 
 from __future__ import annotations

@@ -85,7 +85,7 @@ def complain(*lines: str) -> None:
 
     Long lines wrap on a terminal. Write errors are ignored, because there is nowhere left to report them.
     """
-    from momlint.report.masking import mask
+    from momlint.findings.masking import mask
 
     encoding = getattr(sys.stderr, "encoding", None) or "utf-8"
     with _LINE.hidden(), contextlib.suppress(OSError, ValueError, AttributeError):
@@ -231,7 +231,7 @@ class Progress:
 
     def _text(self) -> str:
         """Format the line. Shorten the activity if needed, so that the times stay visible."""
-        from momlint.report.masking import mask
+        from momlint.findings.masking import mask
 
         now, width = time.monotonic(), _width_of(sys.stderr) - 1
         times = f" ({int(now - self._started)} s{self._estimate.text(now)})"

@@ -10,7 +10,7 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits
 from momlint.cli.console import coloured, columns, complain, write
 from momlint.findings import Severity
-from momlint.inputs.discovery import discover
+from momlint.readers.inputs.discovery import discover
 from momlint.run import config
 from momlint.run.arguments import Arguments
 

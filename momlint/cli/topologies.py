@@ -10,18 +10,18 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
 from momlint.cli.console import complain, read_stdin
 from momlint.compat.part_names import current_part_name, is_kafka_part
-from momlint.inputs.discovery import discover
-from momlint.inputs.opened import Opened
+from momlint.readers.inputs.discovery import discover
+from momlint.readers.inputs.opened import Opened
 from momlint.run import config
 from momlint.run.arguments import Arguments
 from momlint.run.config import did_you_mean
 from momlint.run.reading import ReadingOptions
 
 if TYPE_CHECKING:
-    from momlint.flow.topology import OpenedTopology
+    from momlint.model.topology import LoadedTopology
+    from momlint.model.topology import Topology as ResolvedTopology
     from momlint.run.checking import Run
-    from momlint.topology import LoadedTopology
-    from momlint.topology import Topology as ResolvedTopology
+    from momlint.tools.flow.topology import OpenedTopology
 
 #: The most names that an error lists.
 _CANDIDATES = 10

@@ -114,7 +114,7 @@ def _resolve_old_attributes(module: "ModuleType", old_name: str) -> None:
         if next_name in namespace:
             return namespace[next_name]
         # `from package import submodule` searches under the package's current name, which the table does not list.
-        if f"{old_name}.{name}" in MOVED_MODULES or f"{module.__name__}.{name}" in MOVED_MODULES:
+        if current_name(f"{old_name}.{name}") != f"{module.__name__}.{name}":
             return import_module(f"{old_name}.{name}")
         if fallback is not None:
             return fallback(name)

@@ -6,7 +6,6 @@ hold a pass, which adjusts the result of one input.
 """
 
 from momlint.analysers.interface import FleetServices, Tables
-from momlint.inputs.model import Unit
 from momlint.lint.failures import guarded, undecided_file
 from momlint.lint.merging import merge, report_of_problems
 from momlint.lint.opening import open_input
@@ -14,6 +13,7 @@ from momlint.lint.options import STDIN, Options
 from momlint.lint.pipeline import check_opened, report_on
 from momlint.lint.results import FileResult
 from momlint.lint.units import lint_bytes, lint_stdin, lint_unit, lint_units
+from momlint.readers.inputs.model import Unit
 
 __all__ = [
     "STDIN",

@@ -10,12 +10,12 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from momlint.verdict import Assumption, Condition, Standing
+from momlint.findings.verdict import Assumption, Condition, Standing
 
 if TYPE_CHECKING:
     from momlint.findings import Proof, Summary
-    from momlint.network.network import Network
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.network.network import Network
+    from momlint.model.topology.load import LoadedTopology
 
 #: A link of a topology file states none of these.
 _OF_DECLARED_LINKS: Final = (Condition.START, Condition.CONNECT, Condition.LOGIN)
@@ -24,7 +24,7 @@ _IP_ADDRESS: Final = r"(?:\S+://)?(?:\d+(?:\.\d+){3}|\[[\da-fA-F:]+\])(?:[:/]|$)
 
 def assumed_for_delivery(loaded: LoadedTopology, network: Network) -> dict[str, int]:
     """Count the links that need each assumed condition, in a topology with broker configuration."""
-    from momlint.network.hops import HopOutcomes  # A check of topology files alone does not load the network.
+    from momlint.model.network.hops import HopOutcomes  # A check of topology files alone does not load the network.
 
     hops, with_standbys = HopOutcomes(network), network.peers.manifest.declares_failures
     assumed: Counter[str] = Counter()
@@ -45,8 +45,8 @@ def assumed_for_delivery(loaded: LoadedTopology, network: Network) -> dict[str, 
 
 def _is_start_of_an_end_assumed(loaded: LoadedTopology, network: Network) -> bool:
     """Return whether a required route ends at a broker that may not start. Such a route need not cross any link."""
-    from momlint.checks.hops.remote import Remotes
-    from momlint.checks.hops.starting import start_of
+    from momlint.readers.checks.hops.remote import Remotes
+    from momlint.readers.checks.hops.starting import start_of
 
     assert loaded.topology is not None
     ends: set[int] = set()

@@ -9,13 +9,13 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.interface import FleetServices
-from momlint.certificates.bridged import write_record
-from momlint.inputs.model import first_file
-from momlint.inputs.opened import Opened
+from momlint.findings.verdict import Property
+from momlint.lint.certificate_files.bridged import write_record
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, refutes
 from momlint.lint.verdict import decide, why_uncertifiable
-from momlint.verdict import Property
+from momlint.readers.inputs.model import first_file
+from momlint.readers.inputs.opened import Opened
 
 #: A record covers at most this many required routes.
 MAX_ROUTES = 200_000

@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.base.faults import FaultTrait, traits_in, wrong_value_in
 from momlint.findings import Finding, Related, Span
+from momlint.findings.masking import mask_lines
+from momlint.findings.meaning import FindingRole
 from momlint.lint.moving import moved
-from momlint.meaning import FindingRole
-from momlint.report.masking import mask_lines
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
+    from momlint.readers.inputs.opened import Opened
     from momlint.source.origin import EmbeddedPiece
 
 

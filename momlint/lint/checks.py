@@ -24,19 +24,19 @@ from momlint.findings import (
     SharedEntry,
     Summary,
 )
+from momlint.findings.verdict import Property
 from momlint.lint.assumptions import assumed_for_delivery
 from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle, without_superseded
 from momlint.lint.results import FileResult, add_counts, add_problem, add_proof, make_finding
 from momlint.lint.selection import FindingFilter, apply_ignores, collect_suppressions, report_misspelt_ignores
 from momlint.lint.shared_scenarios import with_cuts_joined, without_partly_empty
-from momlint.verdict import Property
 
 if TYPE_CHECKING:
-    from momlint.inputs.opened import Opened
-    from momlint.network.network import Network
-    from momlint.topology.load import LoadedTopology
-    from momlint.topology.resolved import Topology
+    from momlint.model.network.network import Network
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topology
+    from momlint.readers.inputs.opened import Opened
 
 
 def run_checks(

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from momlint.findings import Proof
-from momlint.products.registry import PRODUCTS
-from momlint.verdict import Condition, Property, ReachingClient, Standing
+from momlint.findings.verdict import Condition, Property, ReachingClient, Standing
+from momlint.readers.products.registry import PRODUCTS
 
 if TYPE_CHECKING:
-    from momlint.network.network import Network
-    from momlint.source.clients import ClientHop
+    from momlint.model.facts.clients import ClientHop
+    from momlint.model.network.network import Network
 
 
 def proof_of_clients(hops: Sequence[ClientHop]) -> Proof:

@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.analysers.catalogue import selector_of
 from momlint.base.phrasing import fields_of, phrase
 from momlint.findings import Affected, CheckedRequirement, Finding, Related, RequirementId
+from momlint.findings.meaning import LinkEffect
+from momlint.findings.verdict import REQUIRED, Condition, Property
 from momlint.lint.results import make_finding
 from momlint.lint.selection import FindingFilter
-from momlint.meaning import LinkEffect
-from momlint.verdict import REQUIRED, Condition, Property
 
 if TYPE_CHECKING:
     from momlint.lint.working_links import WorkingLinks
-    from momlint.network.faulty_links import Part
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.network.faulty_links import Part
+    from momlint.model.topology.load import LoadedTopology
 
 #: The search for the cause of each failed requirement repeats the check this often, and on at most this many links.
 MAX_RECHECKS: Final = 40

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from momlint.analysers.interface import FleetServices
 from momlint.base.loading import load
 from momlint.findings import Severity
-from momlint.inputs.opened import Opened
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
+from momlint.readers.inputs.opened import Opened
 
 
 @dataclass(frozen=True)

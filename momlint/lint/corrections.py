@@ -19,20 +19,20 @@ from momlint.base.faults import FaultTrait, fault_of, traits_in
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.base.steps import steps_so_far
 from momlint.findings import Finding, Related, Severity
-from momlint.inputs.model import ReadTimeout
-from momlint.inputs.overview import real_location
-from momlint.inputs.reopening import open_edited
 from momlint.lint.checks import run_checks
 from momlint.lint.moving import moved
 from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
-from momlint.products.registry import PRODUCTS
-from momlint.topology.load import section_place
-from momlint.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
+from momlint.model.topology.load import section_place
+from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
+from momlint.readers.inputs.model import ReadTimeout
+from momlint.readers.inputs.overview import real_location
+from momlint.readers.inputs.reopening import open_edited
+from momlint.readers.products.registry import PRODUCTS
 
 if TYPE_CHECKING:
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
+    from momlint.readers.inputs.opened import Opened
 
 UNDELIVERED: Final = "MOM803"
 #: The trials of one input read at most this many characters in all.

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import phrase
-from momlint.census import WorkloadOutcome, WorkloadRole
 from momlint.findings import Position, ProvedStatement, Span
-from momlint.inputs.opened import Opened
-from momlint.inputs.overview import census_of, deployment_count
+from momlint.findings.census import WorkloadOutcome, WorkloadRole
+from momlint.findings.verdict import Credit, Property, add_credit
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
 from momlint.lint.shared_scenarios import repeated_scenarios
+from momlint.readers.inputs.opened import Opened
+from momlint.readers.inputs.overview import census_of, deployment_count
 from momlint.source.gaps import Effect, gap
-from momlint.verdict import Credit, Property, add_credit
 
 
 def count_scenarios_once(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:

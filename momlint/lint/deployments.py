@@ -20,17 +20,17 @@ from momlint.findings import (
     Related,
     Span,
 )
-from momlint.formats.terraform import MODULE_SUFFIXES, VARIABLE_SUFFIXES, is_plan
-from momlint.inputs.model import Deployment
-from momlint.inputs.overview import config_paths, real_location
 from momlint.lint.incomplete import withdraw_missing_paths
 from momlint.lint.results import FileResult, FormerNames
 from momlint.lint.selection import apply_ignores
+from momlint.readers.formats.terraform import MODULE_SUFFIXES, VARIABLE_SUFFIXES, is_plan
+from momlint.readers.inputs.model import Deployment
+from momlint.readers.inputs.overview import config_paths, real_location
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
+    from momlint.readers.inputs.opened import Opened
 
 _TERRAFORM = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES, ".tf.json", ".tofu.json", ".tftpl", ".tpl", ".hcl")
 

@@ -11,13 +11,13 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import counted, listed
-from momlint.census import WorkloadRole
 from momlint.findings import Finding, Proof, Report, Severity
+from momlint.findings.census import WorkloadRole
+from momlint.findings.verdict import DeploymentState, ReachingClient, Status, Verdict
 from momlint.lint.repeats import with_repeats_merged
 from momlint.lint.results import FileResult
 from momlint.lint.verdict import as_reported
 from momlint.report.deployments import result_of
-from momlint.verdict import DeploymentState, ReachingClient, Status, Verdict
 
 #: An incomplete run offers at most this many patterns to exclude.
 _MAX_EXCLUSIONS: Final = 12

@@ -11,17 +11,17 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from momlint.analysers.interface import FleetServices
+from momlint.findings.baseline import NEVER
+from momlint.findings.verdict import Property
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, refutes
-from momlint.report.baseline import NEVER
 from momlint.source.gaps import Effect, has_effect
-from momlint.verdict import Property
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
-    from momlint.inputs.opened import Opened
-    from momlint.network.network import Network
+    from momlint.model.network.network import Network
+    from momlint.readers.inputs.opened import Opened
 
 
 def add_external_copies(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:

@@ -16,9 +16,9 @@ from momlint.findings import (
     Span,
     Summary,
 )
-from momlint.inputs.model import ReadTimeout
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, make_finding
+from momlint.readers.inputs.model import ReadTimeout
 
 _REPORT_IT = (
     "this is a bug in momlint: please report it with this file and this message; "

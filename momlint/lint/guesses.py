@@ -1,4 +1,4 @@
-"""Keeps a fault that depends on a guess from failing the run. `momlint.formats.guesses` explains the trials."""
+"""Keeps a fault that depends on a guess from failing the run. `momlint.readers.formats.guesses` explains the trials."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING
 from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import ReadCache, once_per_run
-from momlint.checks.certainty import unless
 from momlint.findings import Finding, Severity
-from momlint.formats.guesses import Guess, GuessKind
-from momlint.inputs.model import Deployment, ReadTimeout
-from momlint.inputs.opening import open_unit
-from momlint.inputs.overview import real_location
-from momlint.inputs.units import units_of
+from momlint.findings.baseline import NEVER
 from momlint.lint.checks import run_checks
 from momlint.lint.results import FileResult, add_problem
-from momlint.report.baseline import NEVER
+from momlint.readers.checks.certainty import unless
+from momlint.readers.formats.guesses import Guess, GuessKind
+from momlint.readers.inputs.model import Deployment, ReadTimeout
+from momlint.readers.inputs.opening import open_unit
+from momlint.readers.inputs.overview import real_location
+from momlint.readers.inputs.units import units_of
 from momlint.source.gaps import gap
 
 if TYPE_CHECKING:
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
+    from momlint.readers.inputs.opened import Opened
 
 
 def doubt_guessed_faults(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:

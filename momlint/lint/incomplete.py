@@ -21,19 +21,19 @@ from momlint.findings import (
     Severity,
     Span,
 )
-from momlint.inputs.overview import located_gaps, raw_gaps, real_location
+from momlint.findings.baseline import NEVER
+from momlint.findings.meaning import Hypothesis, LinkEffect, Meaning
+from momlint.findings.verdict import Credit, Property, add_credit
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem, refutes
 from momlint.lint.selection import FindingFilter
-from momlint.meaning import Hypothesis, LinkEffect, Meaning
-from momlint.report.baseline import NEVER
+from momlint.readers.inputs.overview import located_gaps, raw_gaps, real_location
 from momlint.source.gaps import Aspect, Effect, has_aspect, has_effect, is_bounded, may_hide_route
-from momlint.verdict import Credit, Property, add_credit
 
 if TYPE_CHECKING:
-    from momlint.inputs.opened import Opened
-    from momlint.network.linking import Assumption
+    from momlint.model.network.linking import Assumption
+    from momlint.readers.inputs.opened import Opened
 
 
 def account_for_gaps(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:

@@ -15,9 +15,9 @@ from functools import partial
 
 from momlint.compat.addresses import credentials_in
 from momlint.findings import Finding, Report
+from momlint.findings.baseline import NEVER, Baseline, Key, is_digest
+from momlint.findings.masking import mask_finding, unmasked
 from momlint.lint.results import FormerNames
-from momlint.report.baseline import NEVER, Baseline, Key, is_digest
-from momlint.report.masking import mask_finding, unmasked
 
 
 def apply_baseline(

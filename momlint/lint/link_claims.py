@@ -6,17 +6,17 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from momlint.findings import Proof
-from momlint.verdict import Property, total_coverage
+from momlint.findings.verdict import Property, total_coverage
 
 if TYPE_CHECKING:
-    from momlint.network.content import ContentNetwork
+    from momlint.model.network.content import ContentNetwork
 
 
 def proof_of_links(network: ContentNetwork, *, has_other_claims: bool) -> Proof:
     """Count the links that were checked. If there are none, the other claims about the network prove nothing."""
     # A check of topology files alone does not load the network.
-    from momlint.network.content import passage_of
-    from momlint.network.declared import coverage_of
+    from momlint.model.network.content import passage_of
+    from momlint.model.network.declared import coverage_of
 
     passages = [*map(passage_of, network.declared_links)]
     coverage = total_coverage(map(coverage_of, passages))

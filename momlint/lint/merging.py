@@ -8,7 +8,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from momlint.base.credentials import SourceLines, credentials_of
-from momlint.census import in_order
 from momlint.findings import (
     Finding,
     Problem,
@@ -16,6 +15,10 @@ from momlint.findings import (
     Severity,
     Summary,
 )
+from momlint.findings.census import in_order
+from momlint.findings.masking import mask, mask_lines, mask_report
+from momlint.findings.meaning import FindingRole
+from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, Property, Status, Verdict
 from momlint.lint.assumptions import assumed_for_run
 from momlint.lint.consequences import with_merged_evidence
 from momlint.lint.environments import (
@@ -31,9 +34,6 @@ from momlint.lint.results import FileResult, FormerNames, Suppression, add_count
 from momlint.lint.selection import FindingFilter, apply_suppressions, with_severity, without_hidden_causes
 from momlint.lint.supplements import with_supplements_reduced
 from momlint.lint.verdict import as_reported, combine, decide
-from momlint.meaning import FindingRole
-from momlint.report.masking import mask, mask_lines, mask_report
-from momlint.verdict import ACCEPTED_EXEMPTIONS, Property, Status, Verdict
 
 
 def merge(results: Iterable[FileResult], options: Options) -> Report:

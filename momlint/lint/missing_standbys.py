@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import phrases_in, reason_of
 from momlint.findings import Finding
 from momlint.lint.moving import at_cause
-from momlint.topology.takeover import Role, targets_of
+from momlint.model.topology.takeover import Role, targets_of
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
-    from momlint.network.network import Link, Network
-    from momlint.topology.resolved import Topology
+    from momlint.model.network.network import Link, Network
+    from momlint.model.topology.resolved import Topology
+    from momlint.readers.inputs.opened import Opened
 
 
 def lead_to_missing_standbys(

@@ -15,8 +15,8 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.base.spelling import WORD, differ_in_number, is_near
 from momlint.findings import Position, Span
-from momlint.products.product import SuggestedEdit
-from momlint.report.masking import mask_lines
+from momlint.findings.masking import mask_lines
+from momlint.readers.products.product import SuggestedEdit
 
 #: A file and a line number.
 Line: TypeAlias = tuple[str, int]

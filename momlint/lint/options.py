@@ -15,9 +15,9 @@ from momlint.findings import (
     OWN_FAULT,
     RENAMED_RULES,
 )
-from momlint.formats.render_settings import RenderSettings
-from momlint.inputs.model import Workspace
-from momlint.report.baseline import Baseline
+from momlint.findings.baseline import Baseline
+from momlint.readers.formats.render_settings import RenderSettings
+from momlint.readers.inputs.model import Workspace
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import counted
 from momlint.base.shell_words import path_argument, shell_command
 from momlint.findings import Finding, Related, Severity, Span
+from momlint.findings.meaning import FindingRole
+from momlint.findings.verdict import Property
 from momlint.lint.selection import FindingFilter, with_severity
-from momlint.meaning import FindingRole
-from momlint.topology.files import is_address
-from momlint.verdict import Property
+from momlint.model.topology.files import is_address
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 
 def with_outdated_tables(findings: list[Finding], loaded: LoadedTopology, selection: FindingFilter) -> list[Finding]:

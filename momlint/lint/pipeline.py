@@ -6,7 +6,7 @@
 4. Adjust: each of the `PASSES` corrects the result, or moves its findings to the lines that need the edit.
 5. Decide: `merge` applies suppressions and the baseline, and decides one verdict for all units.
 
-Error handling and the cache (`momlint.lint.units`) and the workers (`momlint.workers`) wrap these stages.
+Error handling and the cache (`momlint.lint.units`) and the workers (`momlint.run.workers`) wrap these stages.
 """
 
 from __future__ import annotations
@@ -16,8 +16,6 @@ from typing import Final, TypeAlias
 
 from momlint.analysers.interface import FleetServices
 from momlint.findings import Report
-from momlint.inputs.model import Unit
-from momlint.inputs.opened import Opened
 from momlint.lint.checks import run_checks
 from momlint.lint.conditions import (
     OnDemand,
@@ -43,6 +41,8 @@ from momlint.lint.options import Options
 from momlint.lint.results import FileResult
 from momlint.lint.supplements import add_supplement
 from momlint.lint.undeployed import as_undeployed, is_undeployed
+from momlint.readers.inputs.model import Unit
+from momlint.readers.inputs.opened import Opened
 
 #: The services of a check that runs without workers.
 ALONE: Final = FleetServices()

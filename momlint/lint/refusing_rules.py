@@ -12,18 +12,18 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import fields_of, phrase
-from momlint.inputs.overview import real_location
 from momlint.lint.corrections import UNDELIVERED, Corrector
 from momlint.lint.moving import at_cause
 from momlint.lint.near_misses import NearMiss, Replacement
+from momlint.readers.inputs.overview import real_location
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
     from momlint.findings import Finding
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
-    from momlint.network.rights import RefusingRule
+    from momlint.model.network.rights import RefusingRule
+    from momlint.readers.inputs.opened import Opened
 
 
 def lead_to_refusing_rules(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:

@@ -16,19 +16,19 @@ from typing import TYPE_CHECKING, Final
 from momlint.base.faults import FaultTrait, traits_in, wrong_value_in
 from momlint.base.phrasing import phrases_in, reason_of
 from momlint.findings import Problem
-from momlint.inputs.overview import real_location
+from momlint.findings.verdict import Condition, Standing
 from momlint.lint.moving import at_cause
-from momlint.network.addresses import Address
-from momlint.source.clients import ClientCondition
-from momlint.verdict import Condition, Standing
+from momlint.model.facts.clients import ClientCondition
+from momlint.model.network.addresses import Address
+from momlint.readers.inputs.overview import real_location
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
-    from momlint.network.network import Network
-    from momlint.source.stores import Location
+    from momlint.model.facts.stores import Location
+    from momlint.model.network.network import Network
+    from momlint.readers.inputs.opened import Opened
 
 _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
 

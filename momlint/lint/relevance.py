@@ -17,16 +17,16 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.possible_paths import PossiblePaths
 from momlint.findings import OWN_FAULT, Finding, Problem, Span
-from momlint.inputs.overview import raw_gaps
-from momlint.meaning import FindingRole, Hypothesis
+from momlint.findings.meaning import FindingRole, Hypothesis
+from momlint.readers.inputs.overview import raw_gaps
 from momlint.source.gaps import Effect, Gap, has_effect, is_bounded
 
 if TYPE_CHECKING:
-    from momlint.inputs.opened import Opened
     from momlint.lint.results import FileResult
-    from momlint.network.broker import Broker
-    from momlint.network.network import Link, Network
-    from momlint.topology.resolved import Topology
+    from momlint.model.network.broker import Broker
+    from momlint.model.network.network import Link, Network
+    from momlint.model.topology.resolved import Topology
+    from momlint.readers.inputs.opened import Opened
 
 #: The largest product of gaps and arcs that is searched. Above it, every gap counts.
 MAX_SEARCH: Final = 4_000_000

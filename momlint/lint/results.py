@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 from momlint.analysers.catalogue import kind_of, rule_name, selector_of
 from momlint.base.credentials import SourceLines
 from momlint.base.phrasing import reason_of
-from momlint.census import CensusEntry
 from momlint.findings import (
     RENAMED_RULES,
     Draft,
@@ -22,8 +21,9 @@ from momlint.findings import (
     Span,
     Summary,
 )
+from momlint.findings.census import CensusEntry
+from momlint.findings.verdict import Property, add_credits, total_coverage
 from momlint.lint.options import Options
-from momlint.verdict import Property, add_credits, total_coverage
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule
@@ -73,7 +73,7 @@ class FileResult:
     former_names: FormerNames | None = None
     #: The codes of the custom rules that match a topic of the unit.
     matched_rules: list[str] = field(default_factory=list)
-    #: See `momlint.inputs.model.Deployment.is_supplement`.
+    #: See `momlint.readers.inputs.model.Deployment.is_supplement`.
     is_supplement: bool = False
     census: Sequence[CensusEntry] = ()
     #: The name of a deployment.
@@ -84,7 +84,7 @@ class FileResult:
     main_files: tuple[str, ...] = ()
     #: Whether the analysers found a loop or a duplicate, even if a pass has withdrawn it.
     had_extra_copies: bool = False
-    #: These are as in `momlint.verdict.DeploymentState`.
+    #: These are as in `momlint.findings.verdict.DeploymentState`.
     values: tuple[str, ...] = ()
     guesses: tuple[tuple[str, str], ...] = ()
 

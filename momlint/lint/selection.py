@@ -18,13 +18,13 @@ from momlint.findings import (
     Severity,
     Span,
 )
+from momlint.findings.baseline import NEVER
 from momlint.lint.options import Options, covers
 from momlint.lint.results import FileResult, Suppressions, add_problem, make_finding
-from momlint.report.baseline import NEVER
 from momlint.source import Source
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 #: The rules about a change. Only a suppression that the base lacks applies to them.
 CHANGE_RULES = frozenset(f"MOM{number}" for number in (*range(841, 849), 850, 854))
@@ -45,7 +45,7 @@ class FindingFilter:
     def silenced_by(self, file: str, span: Span, selector: str) -> list[tuple[str, Span, str]]:
         """Return the file, span and prefix of each comment that suppresses `selector` at `span`.
 
-        MOM901 and MOM902 cannot be suppressed. `momlint.lint.versions` applies the comments about a change.
+        MOM901 and MOM902 cannot be suppressed. `momlint.comparison.versions` applies the comments about a change.
         """
         if selector in {"MOM901", OWN_FAULT} or selector in CHANGE_RULES:
             return []
@@ -140,7 +140,7 @@ def without_hidden_causes(findings: Sequence[Finding], select: Sequence[str]) ->
 
 def ignore_entries(loaded: LoadedTopology) -> Iterator[tuple[str, str | None, str | None]]:
     """Yield the selector, the file and the ``about`` of each ``ignore`` entry of a topology."""
-    from momlint.topology.files import directory, join
+    from momlint.model.topology.files import directory, join
 
     for (source, _), checked in zip(loaded.documents, loaded.checked, strict=False):
         if checked.model is None or not checked.model.ignore:
@@ -156,8 +156,8 @@ def report_misspelt_ignores(result: FileResult, loaded: LoadedTopology, options:
         entries = checked.model.ignore if checked.model else None
         for position, entry in enumerate(entries or ()):
             if entry.code.islower() and options.selector_named(entry.code) == entry.code:
-                from momlint.topology.places.entry_places import ignored_code_place
-                from momlint.topology.validation.nearest import did_you_mean
+                from momlint.model.topology.places.entry_places import ignored_code_place
+                from momlint.model.topology.validation.nearest import did_you_mean
 
                 message = phrase("unknown-rule", name=entry.code, hint=did_you_mean(entry.code, built_in_names()))
                 file, span, _ = loaded.locate(ignored_code_place(document, position))
@@ -200,7 +200,7 @@ def _unused_comment(codes: Sequence[str], span: Span, options: Options) -> Probl
     known = [code for code, _ in options.names()]
     unknown = [code for code in codes if not _is_kind(code) and not any(other.startswith(code) for other in known)]
     if unknown:
-        from momlint.topology.validation.nearest import did_you_mean
+        from momlint.model.topology.validation.nearest import did_you_mean
 
         names = dict.fromkeys([*known, *(name for _, name in options.names()), *built_in_names()])
         return Problem(

@@ -19,17 +19,17 @@ from momlint.base.faults import wrong_value_in
 from momlint.base.phrasing import fields_of, phrases_in, reason_of
 from momlint.base.spelling import WORD
 from momlint.findings import Finding, Position, Related, Span
-from momlint.formats.terraform import MODULE_SUFFIXES
-from momlint.inputs.overview import real_files, real_location
+from momlint.findings.masking import mask_lines
+from momlint.findings.meaning import FindingRole
 from momlint.lint.moving import moved
-from momlint.meaning import FindingRole
-from momlint.report.masking import mask_lines
+from momlint.readers.formats.terraform import MODULE_SUFFIXES
+from momlint.readers.inputs.overview import real_files, real_location
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
-    from momlint.inputs.opened import Opened
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
+    from momlint.readers.inputs.opened import Opened
     from momlint.source.origin import EmbeddedPiece, Sourced
 
 _QUOTED: Final = re.compile(r"`([^`]+)`")

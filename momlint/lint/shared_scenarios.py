@@ -16,7 +16,7 @@ from momlint.base.phrasing import fields_of
 from momlint.findings import Affected, Finding
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 
 def repeated_scenarios(parts: Sequence[LoadedTopology]) -> int:

@@ -1,7 +1,7 @@
 """Adds the findings that a topology file would otherwise hide.
 
 A *supplement* is the check of a deployment as momlint finds it, in addition to the check of the topology file that
-describes it. See `momlint.inputs.model.Deployment.is_supplement`.
+describes it. See `momlint.readers.inputs.model.Deployment.is_supplement`.
 """
 
 from __future__ import annotations
@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from momlint.findings import Finding, Span
+from momlint.findings.meaning import FindingRole
 from momlint.lint.results import FileResult
-from momlint.meaning import FindingRole
 
 
 def add_supplement(result: FileResult, supplement: FileResult, known: Iterable[Finding]) -> None:

@@ -11,18 +11,18 @@ from momlint.analysers.interface import FleetServices
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.findings import Finding, Problem, Severity
-from momlint.inputs.model import Deployment
-from momlint.inputs.units import units_of
 from momlint.lint.checks import run_checks
 from momlint.lint.deployments import finish_deployment
 from momlint.lint.incomplete import account_for_gaps
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
+from momlint.readers.inputs.model import Deployment
+from momlint.readers.inputs.units import units_of
 from momlint.source.gaps import gap
 
 if TYPE_CHECKING:
-    from momlint.formats.runbooks import SwitchOver
-    from momlint.inputs.opened import Opened
+    from momlint.readers.formats.runbooks import SwitchOver
+    from momlint.readers.inputs.opened import Opened
 
 _LOOP = "MOM801"
 #: The largest number of states of one deployment that are checked. A loop in any further state stays an error.
@@ -64,7 +64,7 @@ class _States:
 
     def switch_over(self, loop: Finding) -> SwitchOver | None:
         """Return the steps that replace one link of a loop with another."""
-        from momlint.formats.runbooks import declaration_at, service_with, switch_over
+        from momlint.readers.formats.runbooks import declaration_at, service_with, switch_over
 
         access = self._options.workspace().access(loop.file)
         projects = [package.file for package in self._deployment.packages if package.format == "compose"]
@@ -80,7 +80,7 @@ class _States:
 
     def loops_around(self, steps: SwitchOver, contents: Mapping[str, bytes]) -> list[Finding] | None:
         """Return the loops before and after a switch-over, or None if a state could not be checked."""
-        from momlint.formats.runbooks import without_declaration
+        from momlint.readers.formats.runbooks import without_declaration
 
         all_loops = []
         for link in (steps.started, steps.stopped):
@@ -97,7 +97,7 @@ class _States:
 
     def _loops_with(self, contents: Mapping[str, bytes]) -> list[Finding] | None:
         """Return the loops that remain after an edit, or None if that is undecided. The edit may split the group."""
-        from momlint.inputs.opening import open_unit
+        from momlint.readers.inputs.opening import open_unit
 
         self._count += 1
         if self._count > _MAX_STATES:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from momlint.findings import Finding, Proof, Severity, Summary
-from momlint.inputs.model import Unit, Workspace
+from momlint.findings.meaning import FindingRole, Meaning
 from momlint.lint.results import FileResult
-from momlint.meaning import FindingRole, Meaning
+from momlint.readers.inputs.model import Unit, Workspace
 
 _ADVICE = "this is test data, so name its folder to check it as a deployment"
 

@@ -12,14 +12,14 @@ from momlint.base.phrasing import counted, phrase
 from momlint.base.spreading import spread
 from momlint.base.tracing import Query
 from momlint.findings import Report
-from momlint.inputs.model import Unit, first_file
-from momlint.inputs.reading.fingerprints import traced
 from momlint.lint.failures import guarded, undecided_file
 from momlint.lint.merging import merge
 from momlint.lint.opening import open_content
 from momlint.lint.options import Options
 from momlint.lint.pipeline import ALONE, check_opened, check_unit
 from momlint.lint.results import FileResult
+from momlint.readers.inputs.model import Unit, first_file
+from momlint.readers.inputs.reading.fingerprints import traced
 
 
 class StoredResults(Protocol):
@@ -40,7 +40,10 @@ def lint_units(
     stored: StoredResults | None = None,
     finish: Callable[[Iterable[FileResult], Options], Report] = merge,
 ) -> Report:
-    """Check the deployments and topologies that have no `stored` result. `momlint.workers` gives the same report."""
+    """Check the deployments and topologies that have no `stored` result.
+
+    `momlint.run.workers` gives the same report.
+    """
     results = [stored.get(unit) if stored and unit != "-" else None for unit in units]
     missing = [number for number, result in enumerate(results) if result is None]
     checks = [

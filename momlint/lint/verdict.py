@@ -1,7 +1,7 @@
 """Decides the verdict from the analysers' claims, the gaps and all findings, including those that the report hides.
 
 A property holds only if an analyser checked it, and no finding refutes or doubts it. The rules declare what their
-findings mean (`momlint.meaning.Meaning`), so this module names none. All its functions are pure.
+findings mean (`momlint.findings.meaning.Meaning`), so this module names none. All its functions are pure.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ from functools import cache, reduce
 from typing import Final
 
 from momlint.findings import CheckedRequirement, Finding, Proof, RequirementId, Severity, Summary
-from momlint.meaning import FindingRole
-from momlint.verdict import (
+from momlint.findings.meaning import FindingRole
+from momlint.findings.verdict import (
     REQUIRED,
     Assumption,
     Credit,

@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import rule_name
 from momlint.base.phrasing import reason_of
-from momlint.checks.certainty import stops_broker
-from momlint.meaning import LinkEffect
-from momlint.network.faulty_links import BrokerPart, FaultyLinks, LinkPart, Part
-from momlint.network.lowering import Lowered
+from momlint.findings.meaning import LinkEffect
+from momlint.model.network.faulty_links import BrokerPart, FaultyLinks, LinkPart, Part
+from momlint.model.network.lowering import Lowered
+from momlint.readers.checks.certainty import stops_broker
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Problem
-    from momlint.network.network import Network
-    from momlint.topology.load import LoadedTopology
-    from momlint.topology.resolved import Link, Topology
-    from momlint.verdict import Condition
+    from momlint.findings.verdict import Condition
+    from momlint.model.network.network import Network
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Link, Topology
 
 
 class WorkingLinks:

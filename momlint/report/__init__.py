@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.loading import load
+from momlint.findings.verdict import BASE_RUNS
 from momlint.report.options import FORMATS, FailOn, Format, Notes, RuleInfo
-from momlint.verdict import BASE_RUNS
 
 if TYPE_CHECKING:
     from momlint.findings import Report

@@ -8,7 +8,7 @@ from typing import Final
 
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
-from momlint.verdict import (
+from momlint.findings.verdict import (
     ACCEPTED_EXEMPTIONS,
     BASE_RUNS,
     Assumption,

@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import counted, joined, listed
-from momlint.report.masking import mask
+from momlint.findings.masking import mask
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from momlint.base.phrasing import counted, joined
-from momlint.census import CensusEntry, WorkloadOutcome, WorkloadRole
+from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
 
 #: The verdict names this many workloads of each role, and counts the others.
 _MAX_NAMED: Final = 2

@@ -13,7 +13,7 @@ from momlint.report.markdown import MOST, plain
 from momlint.report.wording import no_command
 
 if TYPE_CHECKING:
-    from momlint.report.change_records import ComparedPath, Comparison, FailureScenario, Kind, Overrun, RoutedChange
+    from momlint.findings.change_records import ComparedPath, Comparison, FailureScenario, Kind, Overrun, RoutedChange
 
 #: Increase this when a JSON key is removed or changes its meaning.
 VERSION = 1

@@ -8,6 +8,12 @@ from typing import Final
 
 from momlint.base.phrasing import counted, joined
 from momlint.findings import Proof, ProvedStatement, Report
+from momlint.findings.verdict import (
+    Property,
+    SolverCheck,
+    State,
+    Verdict,
+)
 from momlint.report.assumptions import (
     assumed_conditions,
     assumed_of_clients,
@@ -15,12 +21,6 @@ from momlint.report.assumptions import (
     exempt_lines,
 )
 from momlint.report.link_coverage import covered_lines, links_claim, omitted_lines
-from momlint.verdict import (
-    Property,
-    SolverCheck,
-    State,
-    Verdict,
-)
 
 NO_LOOPS_OR_DUPLICATES: Final = "no message loops and no duplicates"
 

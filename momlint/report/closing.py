@@ -8,12 +8,12 @@ from typing import Final
 from momlint.base.nouns import common_noun
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
+from momlint.findings.verdict import BASE_RUNS, State, Status
 from momlint.report import assumptions, claims, obstacles
 from momlint.report.census import unchecked_lines, unchecked_summary
 from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_lines, proved_share
 from momlint.report.folding import folded
 from momlint.report.link_coverage import covered_lines
-from momlint.verdict import BASE_RUNS, State, Status
 
 #: The words that begin the verdict. Scripts search for them, so they never change and begin no other line.
 FIRST_WORDS: Final = {

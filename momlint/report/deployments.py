@@ -8,8 +8,8 @@ from typing import Final
 
 from momlint.base.phrasing import counted, joined
 from momlint.findings import Report
+from momlint.findings.verdict import DeploymentState, Property, Status
 from momlint.report import claims, obstacles
-from momlint.verdict import DeploymentState, Property, Status
 
 #: The short verdict has a line for this many deployments, and counts the rest.
 DEPLOYMENTS_SHOWN: Final = 5

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.base.phrasing import listed
-from momlint.verdict import ExemptionReason, ExemptRoute
+from momlint.findings.verdict import ExemptionReason, ExemptRoute
 
 _REASONS: Final[dict[ExemptionReason, str]] = {
     "publisher-down": "the publisher is down",

@@ -6,8 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from momlint.base.phrasing import joined, listed
-from momlint.report.change_records import ChangedLine, FactChange, TopicDescription
-from momlint.report.masking import MASK
+from momlint.findings.change_records import ChangedLine, FactChange, TopicDescription
+from momlint.findings.masking import MASK
 
 _NAMED = 3
 _KIND_ORDER = ("lost", "changed", "gained")

@@ -12,13 +12,14 @@ from typing import TYPE_CHECKING, Any
 
 from momlint.base.escaping import json_printable
 from momlint.base.old_files import is_old, plain_name
+from momlint.findings import span_object
+from momlint.findings.verdict import SolverCheck
 from momlint.report.census import census_object
 from momlint.report.requirements import count_by_state
-from momlint.verdict import SolverCheck
 
 if TYPE_CHECKING:
-    from momlint.findings import Affected, Data, Finding, Related, Report, Span, Witness
-    from momlint.verdict import Coverage, DeploymentState, Evidence, PropertyState, RequirementState, Verdict
+    from momlint.findings import Affected, Data, Finding, Related, Report, Witness
+    from momlint.findings.verdict import Coverage, DeploymentState, Evidence, PropertyState, RequirementState, Verdict
 
 #: Increase this when a key is removed or changes its meaning. Adding a key does not need a new version.
 VERSION = 1
@@ -151,11 +152,6 @@ def _related_object(place: Related) -> dict[str, Any]:
 def data_object(data: Data) -> dict[str, Any]:
     """Convert a finding's data to a JSON object, keeping the key order."""
     return {name: list(value) if isinstance(value, tuple) else value for name, value in data.items()}
-
-
-def span_object(span: Span) -> dict[str, Any]:
-    """Convert a span to a JSON object. Lines and columns start at 1, and the end is exclusive."""
-    return {"start": span.start._asdict(), "end": span.end._asdict()}
 
 
 def witness_object(witness: Witness) -> dict[str, Any]:

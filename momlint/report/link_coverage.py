@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import counted
-from momlint.verdict import Coverage, Omission
+from momlint.findings.verdict import Coverage, Omission
 
 #: A short name for each reason.
 OMISSIONS: Final = {

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from momlint.findings import Report
-    from momlint.verdict import RequirementState
+    from momlint.findings.verdict import RequirementState
 
 #: GitHub refuses a step's summary above 1 MiB and a comment above 65,536 characters.
 MOST = 60_000

@@ -14,11 +14,11 @@ from typing import Final
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.nouns import BROKER, common_noun
 from momlint.base.phrasing import counted, joined, reason_of
-from momlint.census import WorkloadRole
 from momlint.findings import Proof, Report, Severity
-from momlint.meaning import FindingRole, Meaning
+from momlint.findings.census import WorkloadRole
+from momlint.findings.meaning import FindingRole, Meaning
+from momlint.findings.verdict import Property, State, Verdict
 from momlint.report import claims
-from momlint.verdict import Property, State, Verdict
 
 #: The first line names at most this many kinds of fault.
 _MAX_KINDS: Final = 3

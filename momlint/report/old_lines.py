@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from momlint.base.old_files import is_old, plain_name
 from momlint.findings import Finding, Related, Report
-from momlint.report.masking.comparisons import quotable_sources
+from momlint.findings.masking.comparisons import quotable_sources
 
 _MAX_QUOTES, _MAX_CHARACTERS = 3, 120
 

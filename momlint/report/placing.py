@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
-    from momlint.verdict import Evidence, Verdict
+    from momlint.findings.verdict import Evidence, Verdict
 
 _ADDRESS = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*://")
 

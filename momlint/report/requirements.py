@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from momlint.base.phrasing import counted, joined
-from momlint.verdict import RequirementState, State
+from momlint.findings.verdict import RequirementState, State
 
 _RANKS: Final = {state: rank for rank, state in enumerate(State)}
 #: Each state as the predicate of one requirement and of several.

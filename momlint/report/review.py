@@ -1,7 +1,7 @@
 """Render the result of ``momlint diff`` for bridged topologies and for several deployments.
 
-`momlint.flow.review` computes the `Review`. Each change becomes a sentence such as "`orders/#` from `edge1` no longer
-reaches `hub`". The text and Markdown formats merge similar sentences, and JSON lists every change.
+`momlint.tools.diff.review` computes the `Review`. Each change becomes a sentence such as "`orders/#` from `edge1` no
+longer reaches `hub`". The text and Markdown formats merge similar sentences, and JSON lists every change.
 `momlint.report.changes` (imported as ``routed``) renders the changes of routed topologies.
 """
 
@@ -16,8 +16,7 @@ from collections.abc import Iterator, Sequence
 from momlint.base.escaping import json_printable, printable
 from momlint.base.nouns import BROKER, Noun, common_noun
 from momlint.base.phrasing import LISTED, counted, joined, listed
-from momlint.report import changes as routed
-from momlint.report.change_records import (
+from momlint.findings.change_records import (
     ChangedLine,
     ClientChange,
     DeploymentChanges,
@@ -29,12 +28,13 @@ from momlint.report.change_records import (
     StoreChange,
     TopicDescription,
 )
+from momlint.findings.masking import mask, mask_data
+from momlint.findings.verdict import State
+from momlint.report import changes as routed
 from momlint.report.fact_changes import fact_as_json, fact_sentences, line_as_json, line_phrase
 from momlint.report.markdown import MOST, plain
-from momlint.report.masking import mask, mask_data
 from momlint.report.value_changes import value_as_json, value_sentences, without_secrets
 from momlint.report.wording import no_command
-from momlint.verdict import State
 
 #: At most this many brokers or filters are named in one phrase.
 _NAMED = 3

@@ -17,17 +17,17 @@ from urllib.parse import quote
 from momlint.base.escaping import json_printable, printable
 from momlint.compat.wording import released
 from momlint.findings import OWN_FAULT, Severity
+from momlint.findings.masking import unmasked
 from momlint.report.json import finding_object, requirement_object, verdict_object
 from momlint.report.line_hash import line_hashes
-from momlint.report.masking import unmasked
 from momlint.report.requirements import worst_first
 from momlint.report.wording import by_severity, details
 from momlint.version import __version__
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report, Span
+    from momlint.findings.verdict import Verdict
     from momlint.report.options import RuleInfo
-    from momlint.verdict import Verdict
 
 #: The maximum number of results in a log, and of requirements in its verdict.
 CAP = 5000

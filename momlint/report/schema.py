@@ -4,9 +4,18 @@ from __future__ import annotations
 
 from typing import Any, get_args, get_type_hints
 
-from momlint.census import WorkloadOutcome, WorkloadRole
 from momlint.findings import Severity
-from momlint.report.change_records import CLIENT_KINDS, FLOW_KINDS, KINDS, ClientCause, ComparedPath, FactKind, FactType
+from momlint.findings.census import WorkloadOutcome, WorkloadRole
+from momlint.findings.change_records import (
+    CLIENT_KINDS,
+    FLOW_KINDS,
+    KINDS,
+    ClientCause,
+    ComparedPath,
+    FactKind,
+    FactType,
+)
+from momlint.findings.verdict import Condition, Omission, Property, SolverCheck, Standing, State, Status
 from momlint.report.json import VERSION
 from momlint.report.schema_parts import (
     BOOLEAN,
@@ -19,7 +28,6 @@ from momlint.report.schema_parts import (
     nullable,
     object_of,
 )
-from momlint.verdict import Condition, Omission, Property, SolverCheck, Standing, State, Status
 
 _CODE = {"type": "string", "pattern": "^MOM[0-9]{3}$"}
 _SEVERITY = {"enum": [severity.value for severity in Severity]}

@@ -35,7 +35,7 @@ def rows(lines: Sequence[str], span: Span, width: int, mark: str = "^", parent: 
     `parent` adds the nearest earlier line with less indentation. A multi-line span shows its first and last lines. A
     span beyond the text points to the end of the last line. An empty text gives no lines.
     """
-    from momlint.report.masking.variables import excerpt  # compiling its patterns would slow down every start
+    from momlint.findings.masking.variables import excerpt  # compiling its patterns would slow down every start
 
     if not lines:
         return []

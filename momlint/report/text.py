@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined
 from momlint.findings import Severity
+from momlint.findings.verdict import BASE_RUNS, Status
 from momlint.report import brief
 from momlint.report.closing import FIRST_WORDS, INDENT, totals_line
 from momlint.report.exemptions import exemption_lines
@@ -27,7 +28,6 @@ from momlint.report.wording import (
     verdict_lines,
     witness_line,
 )
-from momlint.verdict import BASE_RUNS, Status
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report, ReportSection
@@ -149,7 +149,7 @@ class _Painter:
 def _sources_of(finding: Finding, report: Report) -> dict[str, Sequence[str]]:
     if BASE_RUNS not in report.proof.assumed:
         return report.sources
-    from momlint.report.masking.comparisons import quotable_sources
+    from momlint.findings.masking.comparisons import quotable_sources
 
     return quotable_sources(finding, report.sources)
 

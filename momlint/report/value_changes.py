@@ -7,8 +7,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from momlint.base.phrasing import listed
-from momlint.report.change_records import ValueChange
-from momlint.report.masking.text import MASK, mask
+from momlint.findings.change_records import ValueChange
+from momlint.findings.masking.text import MASK, mask
 
 _VERBS = {"lost": "loses", "gained": "gains"}
 

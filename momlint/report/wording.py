@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from momlint.base.escaping import printable
 from momlint.base.phrasing import arrow, counted, listed
+from momlint.findings.masking import mask
 from momlint.report.closing import REQUIREMENTS_NAMED, proof_lines
-from momlint.report.masking import mask
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from momlint.base.errors import UsageError
-from momlint.inputs.discovery import discover
+from momlint.readers.inputs.discovery import discover
 
 
 class Arguments(NamedTuple):

@@ -19,28 +19,35 @@ from momlint.base.recording import note_unrepeatable
 from momlint.base.spreading import workers_allowed
 from momlint.base.tracing import STORE
 from momlint.findings import OWN_FAULT
-from momlint.formats.registry import FORMATS
-from momlint.inputs.discovery import discover
-from momlint.inputs.discovery.ignored import IGNORED, is_closed_link, skipped_note
-from momlint.inputs.kinds import classify
-from momlint.inputs.model import Deployment, ReadTimeout, Unit, has_brokers
-from momlint.inputs.units import changed_paths, files_of, units_of
-from momlint.report.baseline import NEVER
+from momlint.findings.baseline import NEVER
+from momlint.findings.verdict import Status
+from momlint.readers.formats.registry import FORMATS
+from momlint.readers.inputs.discovery import discover
+from momlint.readers.inputs.discovery.ignored import IGNORED, is_closed_link, skipped_note
+from momlint.readers.inputs.kinds import classify
+from momlint.readers.inputs.model import Deployment, ReadTimeout, Unit, has_brokers
+from momlint.readers.inputs.units import changed_paths, files_of, units_of
 from momlint.run.arguments import Arguments, paths_of
-from momlint.run.options import baseline_path, build_options, config_of, exclusion, runner_options_of
-from momlint.verdict import Status
+from momlint.run.options import (
+    baseline_path,
+    build_options,
+    comparison_arguments_of,
+    config_of,
+    exclusion,
+    runner_options_of,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from momlint.cache.results import RunCache
-    from momlint.cache.units import UnitCache
+    from momlint.comparison.comparing import BaseComparison
     from momlint.findings import Finding, Report
     from momlint.lint import FileResult, Options
-    from momlint.run.comparing import BaseComparison
+    from momlint.run.cache.results import RunCache
+    from momlint.run.cache.units import UnitCache
     from momlint.run.config import Config
-    from momlint.workers.choose import RunnerChoice, RunnerOptions
-    from momlint.workers.work import Runner
+    from momlint.run.workers.choose import RunnerChoice, RunnerOptions
+    from momlint.run.workers.work import Runner
 
 
 def _discard(_: str) -> None:
@@ -65,10 +72,10 @@ class Run:
 
         self._base: BaseComparison | None = None
         if arguments.base is not None:
-            from momlint.run import comparing
+            from momlint.comparison import comparing
 
-            self._base = comparing.BaseComparison(arguments, arguments.base, note)
-            arguments = self._base.arguments
+            self._base = comparing.BaseComparison(comparison_arguments_of(arguments), arguments.base, note)
+            arguments = arguments._replace(paths=self._base.arguments.paths)
         self.arguments = arguments
         self.settings = settings or config_of(arguments)
         self.options = build_options(arguments, self.settings, rule_names())
@@ -217,7 +224,7 @@ class Run:
         """Return the stored results of the units. The stored output of the whole run already covers a single one."""
         if self._results is None or len(units) < (2 if self._base is None else 1):
             return None
-        from momlint.cache.units import UnitCache
+        from momlint.run.cache.units import UnitCache
 
         return UnitCache(self._results.table(self.options.workspace()), self.options)
 
@@ -231,8 +238,8 @@ class Run:
     def _check_with_workers(
         self, options: RunnerOptions, read_stdin: Callable[[], bytes] | None, progress: Callable[[str], None]
     ) -> Report:
-        from momlint.workers.check import check_units, division_note, read_on_workers
-        from momlint.workers.choose import choose
+        from momlint.run.workers.check import check_units, division_note, read_on_workers
+        from momlint.run.workers.choose import choose
 
         started: list[tuple[Runner, RunnerChoice]] = []
 
@@ -349,7 +356,7 @@ def all_findings(
     A finding can supersede others, which appear once it is in the baseline, so this repeats the check until nothing is
     new. Raise `UsageError` if an input cannot be read.
     """
-    from momlint.report.baseline import of_findings
+    from momlint.findings.baseline import of_findings
 
     run = Run(arguments, note, config_of(arguments)._replace(baseline=None))
     if discover.STDIN in run.files:

@@ -13,7 +13,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias, get_args
 from momlint.base.access import CONFIGURATIONS, MAX_OF_CONFIGURATION, Access, Refused
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
-from momlint.report.baseline import NEVER
+from momlint.findings.baseline import NEVER
 
 EngineName: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]
 FormatName: TypeAlias = Literal["text", "concise", "json", "sarif", "github", "gitlab", "junit", "markdown"]
@@ -231,7 +231,7 @@ def selected(select: tuple[str, ...], extend: tuple[str, ...], codes: Iterable[s
 def did_you_mean(word: str, words: Collection[str]) -> str:
     """Return a "did you mean" suffix with the closest of `words`, or an empty string."""
     # This import is slow and only needed after a typo.
-    from momlint.topology.validation.nearest import did_you_mean as hint
+    from momlint.model.topology.validation.nearest import did_you_mean as hint
 
     return hint(word, words)
 
@@ -437,8 +437,8 @@ class _Reader(NamedTuple):
         table = self.table.get("images")
         if table is None:
             return ()
-        from momlint.formats.distributions import APPLICATION, repository_of
-        from momlint.products.distributions import DISTRIBUTIONS
+        from momlint.readers.formats.distributions import APPLICATION, repository_of
+        from momlint.readers.products.distributions import DISTRIBUTIONS
 
         if not isinstance(table, dict) or not all(isinstance(meant, str) for meant in table.values()):
             raise self._fault("images", "a table of strings, with each image's name in quotes")

@@ -7,17 +7,17 @@ from functools import partial
 
 from momlint.base.access import reason
 from momlint.base.phrasing import phrase
-from momlint.inputs.discovery.discover import STDIN
-from momlint.inputs.model import ReadTimeout, file_count, first_file
-from momlint.inputs.opened import Opened, without_included
-from momlint.inputs.opening import open_unit
+from momlint.readers.inputs.discovery.discover import STDIN
+from momlint.readers.inputs.model import ReadTimeout, file_count, first_file
+from momlint.readers.inputs.opened import Opened, without_included
+from momlint.readers.inputs.opening import open_unit
 from momlint.run.checking import Run
 
 
 def open_units(run: Run, read_stdin: Callable[[], bytes], *, remainders: bool = False) -> list[Opened]:
     """Open each deployment or topology that is not included in another one.
 
-    Add those that cannot be read to `Run.failures`. See `momlint.inputs.census` for `remainders`.
+    Add those that cannot be read to `Run.failures`. See `momlint.readers.inputs.census` for `remainders`.
     """
     with run.reading():
         return without_included(_open_each(run, read_stdin, remainders=remainders))

@@ -10,9 +10,9 @@ from momlint.base.access import Access, read_regular, reason, work_tree_of
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
 from momlint.base.variable_scopes import MARK
-from momlint.formats.render_settings import DEFAULT_SECONDS, RenderSettings
-from momlint.inputs.discovery import discover
-from momlint.inputs.model import Workspace
+from momlint.readers.formats.render_settings import DEFAULT_SECONDS, RenderSettings
+from momlint.readers.inputs.discovery import discover
+from momlint.readers.inputs.model import Workspace
 from momlint.run import config
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.reading import ReadingOptions
@@ -22,10 +22,11 @@ if TYPE_CHECKING:
 
     from momlint.analysers.catalogue import RuleName
     from momlint.analysers.custom_rules.form import CustomRule
+    from momlint.comparison.arguments import ComparisonArguments
+    from momlint.findings.baseline import Baseline
     from momlint.lint import Options
-    from momlint.report.baseline import Baseline
     from momlint.run.config import Config, EngineName
-    from momlint.workers.choose import RunnerOptions
+    from momlint.run.workers.choose import RunnerOptions
 
 
 #: The smallest memory limit, in MiB, that fits momlint's own imports.
@@ -135,6 +136,23 @@ def _named_beside_folders(arguments: Arguments) -> tuple[str, ...]:
     return tuple(os.path.normpath(path) for path in paths if os.path.isfile(path))
 
 
+def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
+    """Return the arguments that a comparison with another revision uses."""
+    from momlint.comparison.arguments import ComparisonArguments
+
+    return ComparisonArguments(
+        paths=paths_of(arguments),
+        base=arguments.base,
+        changed=arguments.changed,
+        estates_only=arguments.estates_only,
+        force_exclude=arguments.force_exclude,
+        values=arguments.values,
+        var=arguments.var,
+        var_file=arguments.var_file,
+        read_variables=lambda files: variables_of(config.Config(), files, ()),
+    )
+
+
 def runner_options_of(arguments: Arguments, jobs: int) -> RunnerOptions | None:
     """Return the options for parallel workers, or None if the check runs in this process."""
     seconds, memory = arguments.shard_seconds, arguments.shard_memory
@@ -153,7 +171,7 @@ def runner_options_of(arguments: Arguments, jobs: int) -> RunnerOptions | None:
         raise UsageError("--spark-conf needs --spark or --runner spark")
     if runner is None and arguments.spark is None and seconds is None and memory is None and jobs == 1:
         return None
-    from momlint.workers.choose import RunnerOptions
+    from momlint.run.workers.choose import RunnerOptions
 
     requested_jobs = jobs if jobs > 1 or arguments.jobs is not None else None
     if runner is None and arguments.spark is None:
@@ -232,7 +250,7 @@ def _stdin_name(arguments: Arguments) -> str:
 
 def _baseline(arguments: Arguments, settings: Config) -> Baseline:
     """Load the baseline. A configuration file is untrusted, so it may only name a baseline below its own folder."""
-    from momlint.report import baseline
+    from momlint.findings import baseline
 
     path = baseline_path(arguments, settings)
     if path is None:
@@ -253,7 +271,7 @@ def _nusmv(engine: EngineName, named: str | None) -> str | None:
         if named is not None:
             raise UsageError(f"--nusmv names a program that --engine {engine} does not use; use --engine nusmv")
         return None
-    from momlint.solving.nusmv import find_nusmv
+    from momlint.analysers.solving.nusmv import find_nusmv
 
     return find_nusmv(named)
 
@@ -264,7 +282,7 @@ def _solver(engine: EngineName, named: str | None, settings: Config) -> str:
         raise UsageError("--solver names a solver that --engine graph does not use; use --engine smt or auto")
     name = named or settings.solver or "z3"
     if name != "z3" and engine != "graph":
-        from momlint.solving.choose import require_installed
+        from momlint.analysers.solving.choose import require_installed
 
         where = "--solver" if named is not None else f"{settings.file}: solver"
         require_installed(name, where)
@@ -310,7 +328,7 @@ def variables_of(settings: Config, files: Sequence[str], assignments: Sequence[s
     where = f"{settings.file}: vars"
     values = {_variable_key(name, settings.base, where): value for name, value in settings.vars}
     for file in files:
-        from momlint.formats.env_variables import parse_env
+        from momlint.readers.formats.env_variables import parse_env
 
         try:
             parsed, invalid = parse_env(read_regular(file))

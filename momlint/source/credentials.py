@@ -1,7 +1,7 @@
 """Traces an evaluated credential back to the source that it came from.
 
 A pattern cannot recognise a password that is a function's argument, or that a line break separates from its setting.
-The evaluated text shows that it is one. Readers record it here, and `momlint.report.masking` masks it in excerpts.
+The evaluated text shows that it is one. Readers record it here, and `momlint.findings.masking` masks it in excerpts.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from urllib.parse import unquote
 
 from momlint.base.credentials import credentials_of
 from momlint.findings import Span
-from momlint.report.masking.text import find_secrets
+from momlint.findings.masking.text import find_secrets
 from momlint.source.decoding import Text
 from momlint.source.origin import Origin
 

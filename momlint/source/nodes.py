@@ -247,7 +247,7 @@ class MappingNode(Positioned):
 class GeneratedMapping(MappingNode):
     """The root of a generated document. Only a finding or an edit needs its nodes, so `build` makes them on demand.
 
-    `plain` returns a fresh copy of what `momlint.topology.validation.quick.to_plain` would make of those nodes.
+    `plain` returns a fresh copy of what `momlint.model.topology.validation.quick.to_plain` would make of those nodes.
     """
 
     __slots__ = ("_build", "plain")

@@ -21,8 +21,8 @@ from momlint.analysers.routed.questions.failures import Tolerated
 from momlint.analysers.routed.questions.question import QueryProved
 from momlint.analysers.routed.smt import witnessed
 from momlint.analysers.temporal.result import SpecTrue
+from momlint.findings.verdict import Credit, SolverCheck
 from momlint.report.text import render
-from momlint.verdict import Credit, SolverCheck
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 

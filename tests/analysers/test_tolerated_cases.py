@@ -13,7 +13,7 @@ import pytest
 
 from momlint.api import check_text
 from momlint.findings import Finding, Report
-from momlint.verdict import Status
+from momlint.findings.verdict import Status
 from tests.support.budget import examples
 
 #: A failure, as the names of its links, brokers, groups and sites.

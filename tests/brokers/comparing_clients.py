@@ -7,11 +7,11 @@ from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
-from momlint.source.clients import ClientHop, Filters
-from momlint.verdict import Standing
+from momlint.findings.verdict import Standing
+from momlint.model.facts.clients import ClientHop, Filters
 from tests.brokers.processes import program
 from tests.brokers.wire import Login, Refused, connect
-from tests.products.compose_clients import Checked
+from tests.readers.products.compose_clients import Checked
 
 _WORDS = {False: "refused", True: "allowed", None: "unknown"}
 

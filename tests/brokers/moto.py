@@ -13,7 +13,7 @@ import boto3
 from botocore.config import Config
 
 from tests.brokers.processes import program
-from tests.products.aws.deployments import KINDS, Document, Ref
+from tests.readers.products.aws.deployments import KINDS, Document, Ref
 from tests.support.ports import free_ports
 from tests.support.timing import HANG_SECONDS
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
+from momlint.readers.inputs.opening import open_bytes
 from tests.brokers.nats import on_loopback
-from tests.products.judging import copies
+from tests.readers.products.judging import copies
 
 SUBJECTS = ["a.b", "a.c", "b.b", "b.c", "c"]
 HUB = 'leafnodes { listen: "0.0.0.0:7422" }\n'

@@ -11,9 +11,9 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.search.classes import Classes, TopicClass
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.base.access import Access
-from momlint.inputs.opening import Opened, open_bytes
-from tests.flow.traced import traced
-from tests.products.loading import load_files
+from momlint.readers.inputs.opening import Opened, open_bytes
+from tests.readers.products.loading import load_files
+from tests.tools.flow.traced import traced
 
 
 class Predicted:

@@ -14,11 +14,11 @@ from contextlib import closing
 from itertools import product
 from typing import Any, NamedTuple
 
-from momlint.network.topics import literal, matches, words_of
-from momlint.source.clients import ClientHop, Filters
+from momlint.model.facts.clients import ClientHop, Filters
+from momlint.model.network.topics import literal, matches, words_of
 from tests.brokers.amqp091 import NOT_ALLOWED, Client, ClosedError
 from tests.brokers.rabbitmq import Rabbit
-from tests.products.rabbitmq.applications import client_hops, compose_files
+from tests.readers.products.rabbitmq.applications import client_hops, compose_files
 from tests.support.repositories import check, write
 from tests.support.timing import HANG_SECONDS
 

@@ -20,14 +20,14 @@ import pytest
 
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
+from momlint.readers.inputs.opening import open_bytes
 from tests.brokers import activemq
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit
-from tests.flow.traced import traced
-from tests.products.rabbitmq.definitions import binding, exchange, queue, shovel
+from tests.readers.products.rabbitmq.definitions import binding, exchange, queue, shovel
 from tests.support.ports import free_ports
 from tests.support.timing import stretched
+from tests.tools.flow.traced import traced
 
 pytestmark = pytest.mark.slow
 

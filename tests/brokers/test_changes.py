@@ -12,11 +12,11 @@ import random
 import nats
 import pytest
 
-from momlint.products.rabbitmq.model import rabbit
+from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.source.values import text_at, walk
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import server
-from tests.effects.revisions import (
+from tests.comparison.effects.revisions import (
     binding_entry,
     exchange_entry,
     importing,

@@ -9,12 +9,12 @@ import nats
 import pytest
 
 from momlint.base.versions import parse_version
-from momlint.products.nats.size_limits import checks_leaf_messages
+from momlint.readers.products.nats.size_limits import checks_leaf_messages
 from tests.brokers.activemq import driver
 from tests.brokers.nats import nats_version
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import server
-from tests.products.linked_pairs import (
+from tests.readers.products.linked_pairs import (
     HASHED,
     LOGIN,
     RIGHT,
@@ -26,7 +26,7 @@ from tests.products.linked_pairs import (
     rabbit_project,
     shovel,
 )
-from tests.products.reported_faults import CERTAINLY_REFUSED, REFUSED, found
+from tests.readers.products.reported_faults import CERTAINLY_REFUSED, REFUSED, found
 from tests.support.budget import ALL
 from tests.support.ports import free_ports
 from tests.support.timing import stretched

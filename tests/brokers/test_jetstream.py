@@ -20,15 +20,22 @@ import pytest
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.base.access import Access
 from momlint.base.versions import parse_version
-from momlint.inputs.opening import open_file
+from momlint.readers.inputs.opening import open_file
 from tests.brokers.processes import program, running
-from tests.flow.traced import traced
-from tests.products.nats.jetstream import FORMS, deployment, server, source, stream
-from tests.products.nats.jetstream_sources import DOWNWARDS, FAR_COPY, IMPORTS, ORDERS, across_accounts, restricted_leaf
+from tests.readers.products.nats.jetstream import FORMS, deployment, server, source, stream
+from tests.readers.products.nats.jetstream_sources import (
+    DOWNWARDS,
+    FAR_COPY,
+    IMPORTS,
+    ORDERS,
+    across_accounts,
+    restricted_leaf,
+)
 from tests.support.budget import ALL
 from tests.support.ports import free_ports
 from tests.support.repositories import check, write
 from tests.support.timing import HANG_SECONDS, stretched
+from tests.tools.flow.traced import traced
 
 pytestmark = pytest.mark.slow
 

@@ -1,4 +1,4 @@
-"""Confirms on real servers which streams of `tests/products/nats/test_jetstream_refusals.py` are refused."""
+"""Confirms on real servers which streams of `tests/readers/products/nats/test_jetstream_refusals.py` are refused."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import nats.errors
 import pytest
 
 from tests.brokers.processes import program, running
-from tests.products.nats.refused_streams import CASES, login_for
+from tests.readers.products.nats.refused_streams import CASES, login_for
 from tests.support.ports import free_ports
 
 pytestmark = pytest.mark.slow

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from tests.brokers.kafka import cluster, running
-from tests.products.kafka.clients import client, hops, random_acl
-from tests.products.kafka.strimzi_clusters import secured, user
+from tests.readers.products.kafka.clients import client, hops, random_acl
+from tests.readers.products.kafka.strimzi_clusters import secured, user
 from tests.support.budget import ALL
 from tests.support.repositories import write
 

@@ -14,7 +14,7 @@ from tests.support.budget import examples
 from tests.support.paths import TESTS
 
 OVERLAYS = 60
-CASES = TESTS / "products" / "cases"
+CASES = TESTS / "readers" / "products" / "cases"
 PATTERNS = ["#", "a/#", "a/+", "b", "+/c", "a/b/c"]
 PREFIXES = ['""', '""', '""', "p/", "q/", "p/q/", "a/"]
 

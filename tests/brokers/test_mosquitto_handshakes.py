@@ -9,7 +9,7 @@ import yaml
 
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program, running
-from tests.products.reported_faults import CERTAINLY_REFUSED, compose, found
+from tests.readers.products.reported_faults import CERTAINLY_REFUSED, compose, found
 from tests.support.ports import free_ports
 from tests.support.timing import stretched
 

@@ -9,12 +9,12 @@ import threading
 import pytest
 
 from momlint.base.versions import parse_version
-from momlint.products.context import ReaderContext
-from momlint.products.reading import read_config
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.reading import read_config
 from momlint.source.files import File
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program
-from tests.products.memory_files import MemoryFiles
+from tests.readers.products.memory_files import MemoryFiles
 from tests.support.budget import ALL
 from tests.support.ports import free_ports
 

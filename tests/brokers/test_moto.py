@@ -13,8 +13,8 @@ import pytest
 from botocore.exceptions import ClientError
 
 from tests.brokers.moto import ENVIRONMENT, running_moto
-from tests.products.aws import losses
-from tests.products.aws.deployments import Ref
+from tests.readers.products.aws import losses
+from tests.readers.products.aws.deployments import Ref
 from tests.support.repositories import check, codes, write
 
 pytestmark = pytest.mark.slow

@@ -11,12 +11,12 @@ import pytest
 from tests.brokers.nats import observe, on_loopback
 from tests.brokers.predicted import Predicted
 from tests.brokers.processes import program, refusal, running
-from tests.products.told import verdict
+from tests.readers.products.told import verdict
 from tests.support.paths import TESTS
 from tests.support.timing import stretched
 
 OVERLAYS = 30
-CASES = TESTS / "products" / "cases"
+CASES = TESTS / "readers" / "products" / "cases"
 DENIED = ["a.>", "a.b", "b", "*.c"]
 #: The subscriptions of `observe` that interact with deny lists.
 SUBSCRIBED = ["a", "a.>", "b", "b.>"]

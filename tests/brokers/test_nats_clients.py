@@ -15,7 +15,7 @@ import pytest
 from tests.brokers.comparing_clients import Tally, connects, make_certificate
 from tests.brokers.processes import program, running
 from tests.brokers.wire import Login, delivered
-from tests.products.compose_clients import check_compose
+from tests.readers.products.compose_clients import check_compose
 from tests.support.budget import ALL
 from tests.support.ports import closed_port, free_ports
 

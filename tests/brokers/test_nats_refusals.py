@@ -11,12 +11,12 @@ import subprocess
 
 import pytest
 
-from momlint.products.context import ReaderContext
-from momlint.products.reading import read_config
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.reading import read_config
 from momlint.source.files import File
 from tests.brokers.nats_accounts import installed_version
 from tests.brokers.processes import program
-from tests.products.memory_files import MemoryFiles
+from tests.readers.products.memory_files import MemoryFiles
 
 #: ``<<a|b>>`` is a random choice.
 BLOCKS = [

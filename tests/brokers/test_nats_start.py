@@ -7,8 +7,8 @@ import pytest
 
 from tests.brokers.nats import nats_version
 from tests.brokers.processes import program
-from tests.products.linked_pairs import nats_project
-from tests.products.reported_faults import found
+from tests.readers.products.linked_pairs import nats_project
+from tests.readers.products.reported_faults import found
 from tests.support.ports import free_ports
 
 pytestmark = pytest.mark.slow

@@ -15,13 +15,13 @@ import pytest
 
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.cli.topologies import open_all
-from momlint.flow.topology import topologies_of
 from momlint.run.reading import ReadingOptions
+from momlint.tools.flow.topology import topologies_of
 from tests.brokers.processes import running
-from tests.flow.traced import traced
-from tests.products.qpid.broker_links import auto, container, link_route, pull, push, rabbitmq
-from tests.products.qpid.routers import section
+from tests.readers.products.qpid.broker_links import auto, container, link_route, pull, push, rabbitmq
+from tests.readers.products.qpid.routers import section
 from tests.support.ports import free_ports
+from tests.tools.flow.traced import traced
 
 proton = pytest.importorskip("proton")
 handlers, reactor = pytest.importorskip("proton.handlers"), pytest.importorskip("proton.reactor")

@@ -18,15 +18,15 @@ import pytest
 
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
+from momlint.readers.inputs.opening import open_bytes
 from tests.brokers.mosquitto import on_loopback
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit
-from tests.flow.traced import traced
-from tests.products.judging import copies
-from tests.products.rabbitmq.model import KEYS, Clusters, definitions, random_clusters, routed
-from tests.products.rabbitmq.predictions import Judged, name_of
+from tests.readers.products.judging import copies
+from tests.readers.products.rabbitmq.model import KEYS, Clusters, definitions, random_clusters, routed
+from tests.readers.products.rabbitmq.predictions import Judged, name_of
 from tests.support.timing import stretched
+from tests.tools.flow.traced import traced
 
 #: What they pull from each other is of the same types; in one more, which has no shovels, of several.
 TOPOLOGIES = 5

@@ -16,7 +16,7 @@ import pytest
 
 from tests.brokers.rabbitmq import Rabbit
 from tests.brokers.verdicts import codes_of
-from tests.products.rabbitmq.choices import Json, audited, broker, receiver, relaying, shovel, write
+from tests.readers.products.rabbitmq.choices import Json, audited, broker, receiver, relaying, shovel, write
 
 pytestmark = pytest.mark.slow
 

@@ -15,7 +15,7 @@ import pytest
 
 from tests.brokers.rabbitmq import Rabbit
 from tests.brokers.rabbitmq_cluster import Nodes, nodes_in, wait_until
-from tests.products.rabbitmq.clusters import (
+from tests.readers.products.rabbitmq.clusters import (
     LOAD,
     NODES,
     QUORUM,

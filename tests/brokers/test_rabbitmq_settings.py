@@ -1,4 +1,4 @@
-"""A real RabbitMQ 4 confirms the outcomes that `tests/products/rabbitmq/test_checks.py` expects from momlint."""
+"""A real RabbitMQ 4 confirms the outcomes that `tests/readers/products/rabbitmq/test_checks.py` expects."""
 
 import json
 import time
@@ -7,10 +7,10 @@ from urllib.error import HTTPError
 
 import pytest
 
-from momlint.products.rabbitmq.objects.required_keys import REQUIRED
+from momlint.readers.products.rabbitmq.objects.required_keys import REQUIRED
 from tests.brokers.rabbitmq import server
 from tests.brokers.rabbitmq_clients import compare, compare_mqtt
-from tests.products.rabbitmq.scenarios import (
+from tests.readers.products.rabbitmq.scenarios import (
     MIXED_POLICIES,
     OPTIONAL,
     REFUSED,

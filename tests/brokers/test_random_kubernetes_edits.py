@@ -5,7 +5,7 @@ import pytest
 from tests.brokers.edits.comparison import check
 from tests.brokers.edits.kubernetes import CLIENT_PORTS, deployment, observe_on, working
 from tests.brokers.edits.kubernetes_comparison import MANIFEST_FAULTS, ManifestResult, manifest_result
-from tests.formats.kubernetes.admission_cases import REFUSED, UNPROVED, edited
+from tests.readers.formats.kubernetes.admission_cases import REFUSED, UNPROVED, edited
 
 pytestmark = pytest.mark.slow
 

@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 
 from momlint.base.access import Access
-from momlint.formats.containers import Container
-from momlint.formats.filesystem import ContainerFiles
-from momlint.formats.request_bodies import plain_value
-from momlint.formats.scripts.projects import read
-from momlint.inputs.packagings import known_products
-from momlint.products.context import ReaderContext
-from momlint.products.rabbitmq.model import rabbit
-from momlint.products.reading import read_container
+from momlint.readers.formats.containers import Container
+from momlint.readers.formats.filesystem import ContainerFiles
+from momlint.readers.formats.request_bodies import plain_value
+from momlint.readers.formats.scripts.projects import read
+from momlint.readers.inputs.packagings import known_products
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.rabbitmq.model import rabbit
+from momlint.readers.products.reading import read_container
 from tests.brokers.rabbitmq import server
 from tests.support.timing import HANG_SECONDS
 

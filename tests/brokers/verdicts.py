@@ -8,8 +8,8 @@ import momlint
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.scenarios import scenario_in
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from tests.flow.traced import traced
+from momlint.readers.inputs.opening import open_bytes
+from tests.tools.flow.traced import traced
 
 
 def codes_of(topology: Path) -> set[str]:

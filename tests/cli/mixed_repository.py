@@ -1,6 +1,6 @@
 """A repository with every kind of deployment, and versions of its files that join, split or break deployments."""
 
-from tests.cache.cached_runs import BRIDGE, COMPOSE, LISTENER
+from tests.run.cache.cached_runs import BRIDGE, COMPOSE, LISTENER
 
 TOPIC = """resource "aws_sns_topic" "events" {{
   name = "{}"

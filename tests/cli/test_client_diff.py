@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.findings.change_records import ChangedLine, ClientChange, DeploymentChanges, Review, TopicDescription
 from momlint.report import review
-from momlint.report.change_records import ChangedLine, ClientChange, DeploymentChanges, Review, TopicDescription
 from tests.cli.bridged_sites import as_json, commit
 from tests.cli.client_deployments import MIRRORED, PARCELS, PLANT, SHOP, acl, edit, kafka_client
 from tests.run.changed_files import write_files

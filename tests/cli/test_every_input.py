@@ -10,7 +10,7 @@ import pytest
 import typer
 
 from momlint.cli.app import app
-from momlint.workers.inventory import tables_of
+from momlint.run.workers.inventory import tables_of
 from tests.cli.bridged_sites import PLAIN, bridge, commit
 from tests.run.changed_files import write_files
 from tests.support.commands import Run
@@ -133,10 +133,10 @@ def test_every_command(run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch, 
     Path("in/script.txt").write_text("Publisher publisher1 Publish 1 Ontopic A Interval 500\n")
     commit(folder)
     # The studio would otherwise serve until it is interrupted.
-    monkeypatch.setattr("momlint.studio.server.serve", lambda *_: None)
-    # The inventory builds its rows in this process. tests/workers covers writing them with Spark.
-    monkeypatch.setattr("momlint.workers.choose.on_spark", lambda *_: nullcontext())
-    monkeypatch.setattr("momlint.workers.inventory.write_inventory", print_inventory)
+    monkeypatch.setattr("momlint.tools.studio.server.serve", lambda *_: None)
+    # The inventory builds its rows in this process. tests/run/workers covers writing them with Spark.
+    monkeypatch.setattr("momlint.run.workers.choose.on_spark", lambda *_: nullcontext())
+    monkeypatch.setattr("momlint.run.workers.inventory.write_inventory", print_inventory)
     a, b, topic = message.split()
     wrong = []
     for command, (accepted, text) in COMMANDS.items():

@@ -15,9 +15,9 @@ from hypothesis import strategies as st
 from momlint.base.access import Access
 from momlint.base.errors import UsageError
 from momlint.cli.converting.exchange import graphml, read_topology, topology_text
-from momlint.inputs.opening import open_file
+from momlint.model.topology import Topology, load_source
+from momlint.readers.inputs.opening import open_file
 from momlint.source import read_source
-from momlint.topology import Topology, load_source
 from tests.support.budget import examples
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.packagings.workloads import PRODUCTS, compose
+from tests.readers.inputs.packagings.workloads import PRODUCTS, compose
 from tests.support.paths import CHECKOUT, TESTS
 from tests.support.repositories import write
 
@@ -38,12 +38,12 @@ def loaded_by(*arguments: str) -> set[str]:
 def test_a_topology_loads_no_packaging() -> None:
     loaded = loaded_by_check(TRIANGLE)
     assert {"numpy", "z3"} <= loaded
-    assert loaded.isdisjoint({"numpy.ma", "momlint.formats.packaging"})
+    assert loaded.isdisjoint({"numpy.ma", "momlint.readers.formats.packaging"})
 
 
 def test_the_topology_of_the_readme_loads_no_product() -> None:
     loaded = loaded_by_check(TRIANGLE.parents[1] / "first" / "topology.yaml")
-    assert [module for module in loaded if module.startswith("momlint.products")] == []
+    assert [module for module in loaded if module.startswith("momlint.readers.products")] == []
 
 
 def test_a_stock_image_loads_no_other_reader(tmp_path: Path) -> None:
@@ -52,8 +52,10 @@ def test_a_stock_image_loads_no_other_reader(tmp_path: Path) -> None:
     (tmp_path / "compose.yaml").write_text(services)
     (tmp_path / "hub.conf").write_text("listener 1883\nallow_anonymous true\n")
     loaded = loaded_by_check(tmp_path)
-    assert "momlint.products.mqtt.mosquitto" in loaded
-    assert loaded.isdisjoint({"momlint.products.rabbitmq.launch", "momlint.products.qpid.launching", "numpy"})
+    assert "momlint.readers.products.mqtt.mosquitto" in loaded
+    assert loaded.isdisjoint(
+        {"momlint.readers.products.rabbitmq.launch", "momlint.readers.products.qpid.launching", "numpy"}
+    )
 
 
 def test_kafka_with_two_clients_loads_at_most_440_modules_and_no_other_reader(tmp_path: Path) -> None:
@@ -63,10 +65,12 @@ def test_kafka_with_two_clients_loads_at_most_440_modules_and_no_other_reader(tm
     reader = writer._replace(name="ledger", environment={**address, "KAFKA_CONSUMER_TOPIC": "tickets"})
     write(compose(kafka.broker, writer, reader), tmp_path)
     own = {name for name in loaded_by_check(tmp_path) if name.partition(".")[0] == "momlint"}
-    assert {"momlint.products.kafka.nodes.server_reader", "momlint.checks.applications"} <= own
+    assert {"momlint.readers.products.kafka.nodes.server_reader", "momlint.readers.checks.applications"} <= own
     assert len(own) <= 440
     # Discovery needs the description of each product: its package, its `Packaging` and its link signatures.
-    folders = (name.split(".", 3)[2:] for name in own if name.startswith("momlint.products.") and name.count(".") > 2)
+    folders = (
+        name.split(".", 3)[2:] for name in own if name.startswith("momlint.readers.products.") and name.count(".") > 2
+    )
     others = {module for folder, module in folders if folder not in ("kafka", "applications", "catalogues")}
     assert others == {"packaging", "packaging.signatures"}
 
@@ -87,11 +91,19 @@ def test_the_hook_loads_readers_only_for_a_file_that_matters(tmp_path: Path, mon
     for command in (["init", "-q"], ["add", "."], ["commit", "-qm", "Add the shop"]):
         subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *command], check=True)
     hook = "--force-exclude", "--changed", "--deletions"
-    readers = {"yaml", "pydantic_core", "tree_sitter", "momlint.topology", "momlint.network.model", "z3", "jinja2"}
+    readers = {
+        "yaml",
+        "pydantic_core",
+        "tree_sitter",
+        "momlint.model.topology",
+        "momlint.model.network.model",
+        "z3",
+        "jinja2",
+    }
     assert readers <= loaded_by(*hook, "compose.yaml")
 
     Path("README.md").write_text("# Shop\n")
     for base in ([], ["--base", "HEAD"]):
         loaded = loaded_by(*hook, *base, "README.md")
-        assert not loaded & {*readers, "momlint.formats.model", "numpy", "typer"}
+        assert not loaded & {*readers, "momlint.readers.formats.model", "numpy", "typer"}
     assert readers <= loaded_by(*hook, "kafka/create-topics.sh")

@@ -15,7 +15,7 @@ import z3
 
 from momlint import __version__
 from momlint.analysers.catalogue import load_rules
-from momlint.solving.nusmv import run as run_nusmv
+from momlint.analysers.solving.nusmv import run as run_nusmv
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP
 from tests.support.commands import Run
@@ -407,7 +407,7 @@ HEAVY = {"z3", "pysmt", "pyspark", "pandas", "networkx", "scipy", "rustworkx", "
 #: Modules that a simple check must not import. bench/bench_startup.py measures the start-up time.
 SPARED = {"typer", "tomllib"}
 #: Modules that only the broker configuration readers need.
-NATIVE = {"momlint.network.addresses"}
+NATIVE = {"momlint.model.network.addresses"}
 
 
 @pytest.mark.slow

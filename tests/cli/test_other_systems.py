@@ -14,7 +14,7 @@ import pytest
 from momlint.base import cores, spreading
 from momlint.base.lifeline import guarded_process
 from momlint.base.memory import is_near_memory_limit
-from momlint.formats.kubernetes.rendering import programs
+from momlint.readers.formats.kubernetes.rendering import programs
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 

@@ -32,8 +32,8 @@ def _in_temporary_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
 @pytest.mark.parametrize(
     ("command", "step"),
     [
-        ("fix", "momlint.fixing.fixer.Fixer.fix_units"),
-        ("check --fix", "momlint.fixing.fixer.Fixer.fix_units"),
+        ("fix", "momlint.tools.fixing.fixer.Fixer.fix_units"),
+        ("check --fix", "momlint.tools.fixing.fixer.Fixer.fix_units"),
         ("plan --in-place ring.yaml", "momlint.cli.recovery.plan._section"),
         ("plan --in-place ring.yaml --output routes.csv", "momlint.cli.recovery.plan._make_plan"),
         ("init --force ring.yaml", "momlint.cli.drafting.requirements.from_brokers"),

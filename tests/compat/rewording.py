@@ -38,8 +38,8 @@ def output(*arguments: str) -> str:
 
 def observe(paths: list[str], *, fix: bool) -> dict[str, Any]:
     import momlint
+    from momlint.findings.baseline import of_findings, written
     from momlint.report import gitlab
-    from momlint.report.baseline import of_findings, written
 
     report = momlint.check(paths, engine="graph", jobs=1)
     sarif = json.loads(output("check", *paths, "--engine", "graph", "-f", "sarif") or "{}")

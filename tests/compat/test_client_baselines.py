@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from momlint.findings import baseline
 from momlint.lint import Options, lint_bytes, merge
-from momlint.report import baseline
-from momlint.source.clients import ClientHop
-from momlint.topology.resolution.resolve import Resolver
+from momlint.model.facts.clients import ClientHop
+from momlint.model.topology.resolution.resolve import Resolver
 from tests.analysers.bridged.requirements.client_hops import RUN, hop
 
 RECORDS = (Path(__file__).parent / "releases/baselines/b13b6b82-clients.jsonl").read_text("utf-8").splitlines()

@@ -15,8 +15,8 @@ from momlint.compat.moved import current_name
 from momlint.compat.old_modules import MOVED_MODULES
 from tests.support.timing import HANG_SECONDS
 
-#: The modules of the commit 491d104, and those of 2ddb50d7 that have kept their name or have an alias. Since 2ddb50d7,
-#: the manual calls these modules internal, so one that moves needs no new alias.
+#: The modules of the commits 491d104 and 0bdd97a0, and those of 2ddb50d7 that have kept their name or have an alias.
+#: Since 2ddb50d7, the manual calls these modules internal, so one that moves needs no new alias.
 OLD_MODULES = sorted(
     {name for file in Path(__file__).parent.glob("modules_*.txt") for name in file.read_text(encoding="utf-8").split()}
 )
@@ -136,14 +136,20 @@ def test_a_renamed_definition_warns_at_the_importing_line() -> None:
 @pytest.mark.parametrize(
     ("old", "new"),
     [
-        ("import momlint.estate.load; old = momlint.estate.load", "import momlint.topology.load as new"),
-        ("from momlint.estate.load import LoadedEstate as old", "from momlint.topology import LoadedTopology as new"),
-        ("from momlint.estate import Estate as old", "from momlint.topology import Topology as new"),
+        ("import momlint.estate.load; old = momlint.estate.load", "import momlint.model.topology.load as new"),
+        (
+            "from momlint.estate.load import LoadedEstate as old",
+            "from momlint.model.topology import LoadedTopology as new",
+        ),
+        ("from momlint.estate import Estate as old", "from momlint.model.topology import Topology as new"),
         ("from momlint.cli import plan as old", "from momlint.cli.recovery import plan as new"),
         ("from momlint.relayed import graph as old", "from momlint.analysers.bridged.search import graph as new"),
         ("from momlint import errors as old", "from momlint.base import errors as new"),
-        ("from momlint.secrets import mask as old", "from momlint.report.masking import mask as new"),
-        ("from momlint.inputs import formats as old", "from momlint import formats as new"),
+        ("from momlint.secrets import mask as old", "from momlint.findings.masking import mask as new"),
+        ("from momlint.inputs import formats as old", "from momlint.readers import formats as new"),
+        ("from momlint.flow import review as old", "from momlint.tools.diff import review as new"),
+        ("from momlint.run import effects as old", "from momlint.comparison.effects import check as new"),
+        ("from momlint.estate import slots as old", "from momlint.model.topology.validation import slots as new"),
         ("from momlint.routed import discipline as old", "from momlint.analysers.routed import analyser as new"),
     ],
 )
@@ -159,7 +165,10 @@ def test_the_warning_names_the_new_module_and_the_importing_line() -> None:
 
 @pytest.mark.slow
 def test_current_names_do_not_warn() -> None:
-    run("import momlint.lint, momlint.topology.load; momlint.UsageError", "error")
+    run(
+        "import momlint.lint, momlint.model.topology.load; from momlint import *; from momlint.report import render",
+        "error",
+    )
 
 
 @pytest.mark.slow
@@ -174,5 +183,5 @@ assert not hasattr(momlint.estate, "missing")
 def test_the_most_specific_entry_wins(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(MOVED_MODULES, "momlint.native.example", "momlint.other.example")
     assert current_name("momlint.native.example.part") == "momlint.other.example.part"
-    assert current_name("momlint.native.examples") == "momlint.products.examples"
+    assert current_name("momlint.native.examples") == "momlint.readers.products.examples"
     assert current_name("momlint.findings") is None

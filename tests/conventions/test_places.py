@@ -1,4 +1,4 @@
-"""Places are opaque: what a route looks like is the affair of `momlint.source` and `momlint.topology` alone."""
+"""Places are opaque: what a route looks like is the affair of `momlint.source` and `momlint.model.topology` alone."""
 
 from __future__ import annotations
 
@@ -11,11 +11,8 @@ import pytest
 from tests.support.paths import CHECKOUT
 
 HOUSE = CHECKOUT / "momlint"
-MODULES = sorted(
-    path
-    for path in HOUSE.rglob("*.py")
-    if path.relative_to(HOUSE).parts[0] not in {"source", "topology"} and path != HOUSE / "findings.py"
-)
+OWNERS = (HOUSE / "source", HOUSE / "model/topology", HOUSE / "findings/__init__.py")
+MODULES = sorted(path for path in HOUSE.rglob("*.py") if not any(map(path.is_relative_to, OWNERS)))
 #: What only those may know of a place.
 INSIDE = {"path", "document", "within", "_replace"}
 

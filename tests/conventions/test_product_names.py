@@ -28,13 +28,13 @@ def files_with(word: str, folder: Path) -> list[str]:
 
 
 def test_formats_name_no_module_of_a_product() -> None:
-    assert files_with("momlint.products", SOURCE / "formats") == []
+    assert files_with("momlint.readers.products", SOURCE / "readers" / "formats") == []
 
 
 @pytest.mark.slow
 def test_few_files_outside_its_folder_name_rabbitmq() -> None:
     files = files_with("rabbit", SOURCE)
-    outside = [file for file in files if not file.startswith("products/rabbitmq/")]
+    outside = [file for file in files if not file.startswith("readers/products/rabbitmq/")]
     assert len(outside) < len(files)
     assert len(outside) <= 12, outside
-    assert [file for file in outside if file.startswith(("formats/", "inputs/"))] == []
+    assert [file for file in outside if file.startswith(("readers/formats/", "readers/inputs/"))] == []

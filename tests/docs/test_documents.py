@@ -109,7 +109,7 @@ def test_the_docs_and_ci_use_the_same_check_script() -> None:
 )
 def test_the_language_pages_mention_every_key(part: str) -> None:
     """Look for each key in headings, inline code and examples."""
-    from momlint.topology import json_schema
+    from momlint.model.topology import json_schema
 
     schema = json_schema()
     properties = (schema if part == "TopologyFile" else schema["$defs"][part])["properties"]

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from momlint.base import rendering
-from momlint.topology.model import TopologyFile
+from momlint.model.topology.model import TopologyFile
 from tests.support.paths import CHECKOUT
 
 PACKAGE = CHECKOUT / "momlint"

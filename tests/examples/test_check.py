@@ -13,10 +13,10 @@ import yaml
 
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.superpaths import super_paths as super_paths_of
-from momlint.formats.registry import FORMATS
-from momlint.inputs.discovery.discover import kind_on_disk
+from momlint.model.topology import load_source
+from momlint.readers.formats.registry import FORMATS
+from momlint.readers.inputs.discovery.discover import kind_on_disk
 from momlint.source import read_source
-from momlint.topology import load_source
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.examples.checking import check, momlint, source_line
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths

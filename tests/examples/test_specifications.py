@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from momlint.solving.nusmv import run
+from momlint.analysers.solving.nusmv import run
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.examples.checking import check, momlint, source_line
 

@@ -16,9 +16,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from momlint.cli import main
+from momlint.run.workers import expected
+from momlint.run.workers.expected import expected_seconds
 from momlint.source import read_source
-from momlint.workers import expected
-from momlint.workers.expected import expected_seconds
 from tests.support.budget import examples
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, work_seconds

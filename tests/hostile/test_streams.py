@@ -70,7 +70,7 @@ CASES = {
     ],
     "import": [Case("import graph.json"), Case("import -", 2, reads=True)],
     "diff": [Case(f"diff {GOOD} {GOOD}"), Case(f"diff {GOOD} - --max-file-mb 1", 2, reads=True)],
-    # tests/lsp covers the language server's streams.
+    # tests/tools/lsp covers the language server's streams.
     "lsp": [],
     "fix": [
         Case(f"fix {GOOD}"),

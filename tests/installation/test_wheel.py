@@ -38,7 +38,7 @@ def test_the_wheel_holds_all_data_files(wheel: Path) -> None:
             assert f"momlint/_data/{folder}/{file.relative_to(CHECKOUT / folder).as_posix()}" in packed
     patterns = (f"momlint/**/*.{suffix}" for suffix in ("py", "toml", "json", "yaml", "j2", "css", "js"))
     sources = {file.relative_to(CHECKOUT).as_posix() for pattern in patterns for file in CHECKOUT.glob(pattern)}
-    assert "momlint/formats/support/terraform.toml" in sources
+    assert "momlint/readers/formats/support/terraform.toml" in sources
     assert sources <= packed
     assert "momlint/py.typed" in packed
     assert not [name for name in packed if name.startswith(("tests/", "bench/", "rules/", "templates/"))]

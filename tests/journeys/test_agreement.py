@@ -12,10 +12,10 @@ from random import Random
 import pytest
 import yaml
 
-from momlint.fixing.fixer import Fixer
 from momlint.lint import Options
-from momlint.view.gathering import gather
-from momlint.view.showing import faults_in
+from momlint.tools.fixing.fixer import Fixer
+from momlint.tools.view.gathering import gather
+from momlint.tools.view.showing import faults_in
 from tests.journeys.route_walker import Walker, edited, name_of, random_topology
 from tests.support.budget import ALL
 
@@ -136,7 +136,7 @@ def assert_fix_breaks_nothing(new, *, safe):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_all_commands_agree_with_the_walker(run, seed, monkeypatch):
-    monkeypatch.setattr("momlint.view.gathering.arrange", lambda picture: None)  # The layout decides no result.
+    monkeypatch.setattr("momlint.tools.view.gathering.arrange", lambda picture: None)  # The layout decides no result.
     rng = Random(seed)
     topology = random_topology(rng)
     old, new = write("old.yaml", topology), write("new.yaml", edited(rng, topology))

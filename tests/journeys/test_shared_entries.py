@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from momlint.fixing.refactor.renaming import RenameRefused
 from momlint.source.patching import Unpatchable
-from tests.lsp.renaming import renamed
-from tests.studio.editing import edited
+from momlint.tools.fixing.refactor.renaming import RenameRefused
 from tests.support.repositories import check, codes, write
+from tests.tools.lsp.renaming import renamed
+from tests.tools.studio.editing import edited
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 

@@ -10,8 +10,8 @@ import momlint
 from momlint.analysers.catalogue import load_rules
 from momlint.analysers.meanings import meanings_of
 from momlint.base.errors import InternalError
-from momlint.meaning import FindingRole
-from momlint.verdict import Property, State, Status
+from momlint.findings.meaning import FindingRole
+from momlint.findings.verdict import Property, State, Status
 from tests.lint.deployments import ON_A_REQUIRED_ROUTE, REFUSED
 from tests.recipes.catalogue import with_rule
 from tests.support.repositories import check, run, write
@@ -21,8 +21,8 @@ RULES = {rule.code: rule for rule in load_rules() if rule.bad and rule.family no
 #: The bounded searches of these rules take about a second each.
 SLOW = {"MOM410", "MOM826", "MOM827", "MOM828", "MOM829"}
 VERDICT_MODULES = [
-    "verdict.py",
-    "meaning.py",
+    "findings/verdict.py",
+    "findings/meaning.py",
     "lint/verdict.py",
     "report/closing.py",
     "report/claims.py",

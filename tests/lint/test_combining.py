@@ -3,8 +3,8 @@
 from itertools import permutations, product
 
 from momlint.findings import Proof, Summary
+from momlint.findings.verdict import Property, Status
 from momlint.lint.verdict import combine, decide
-from momlint.verdict import Property, Status
 
 DELIVERY = frozenset([Property.DELIVERY])
 #: A verdict of each kind, from the one that decides the status of a run to the one that never does.

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.verdict import Status
+from momlint.findings.verdict import Status
 from tests.lint.deployments import (
     CLOSED,
     ON_A_REQUIRED_ROUTE,

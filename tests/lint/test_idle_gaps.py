@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.formats.unlisted import verdict_of
+from tests.readers.formats.unlisted import verdict_of
 from tests.support.repositories import check, codes, inspect, mosquitto, write
 
 HOST_NAME = "hostname: ${NAME}"

@@ -10,11 +10,11 @@ import pytest
 
 from momlint.cli import main
 from momlint.lint import Options
-from tests.products.rabbitmq.definitions import mesh
+from tests.readers.products.rabbitmq.definitions import mesh
 from tests.support.checking import lint_files
 from tests.support.paths import TESTS
 
-CASES = TESTS / "products" / "cases"
+CASES = TESTS / "readers" / "products" / "cases"
 #: Case → the file and line of its one finding, and its code.
 TOLD = {
     "01-mosq-mutual-both-loop": ("south.conf", 7, "MOM801"),

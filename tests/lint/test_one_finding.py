@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.findings.verdict import Status
 from momlint.lint.consequences import with_consequences_merged
-from momlint.verdict import Status
 from tests.lint.deployments import CLOSED, OPEN, bridge, compose, mosquittos, topology
 from tests.support.first_use import EDITS
 from tests.support.repositories import check, run, write

@@ -14,9 +14,9 @@ import pytest
 from momlint.analysers.catalogue import load_rules
 from momlint.base.errors import InternalError
 from momlint.findings import Draft, Place, Report, Subject
+from momlint.findings.baseline import of_findings
 from momlint.lint import Options, lint_bytes, merge
 from momlint.lint.precedence import CandidateFinding, settle
-from momlint.report.baseline import of_findings
 from tests.support.commands import Run
 from tests.support.paths import TESTS
 

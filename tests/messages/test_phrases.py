@@ -19,11 +19,11 @@ import pytest
 import momlint
 from momlint.base.phrasing import fields_of, phrase, reason_of, templates
 from momlint.compat.wording import released, rewritten, table
-from momlint.report.masking import mask
+from momlint.findings.masking import mask
 
 PACKAGE = Path(momlint.__file__).parent
 #: The packages that create no findings.
-FRONT_ENDS = ("cli", "lsp", "studio", "view", "report", "flow", "fixing")
+FRONT_ENDS = ("cli", "tools", "report")
 
 
 @cache

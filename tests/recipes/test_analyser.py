@@ -12,7 +12,7 @@ from momlint.analysers.interface import Analyser, Analysis, FleetServices, Outco
 from momlint.base.errors import ReplayError
 from momlint.findings import Draft, Proof, Report, Summary
 from momlint.lint import Options, lint_bytes, merge
-from momlint.topology import LoadedTopology
+from momlint.model.topology import LoadedTopology
 from tests.recipes.catalogue import with_rule
 
 ROUTED = registry.analysers()[-1]

@@ -1,4 +1,4 @@
-"""Tests the recipe for a new broker rule: a module in ``momlint/checks/``, its message and its file in ``rules/``."""
+"""Tests the recipe for a new broker rule: a module in ``readers/checks/``, its message and its file in ``rules/``."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> CopiedSource:
     copy = CopiedSource(tmp_path_factory.mktemp("source"))
     copy.add(
         {
-            "momlint/checks/find_forwards_everything.py": CHECK,
+            "momlint/readers/checks/find_forwards_everything.py": CHECK,
             "momlint/messages/everything.json": MESSAGES,
             "rules/native/MOM899-forwards-everything.yaml": RULE,
         }

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.packagings.workloads import PRODUCTS, READ, UNREAD, Planted
+from tests.readers.inputs.packagings.workloads import PRODUCTS, READ, UNREAD, Planted
 from tests.recipes.copied_source import CopiedSource
 from tests.support.repositories import write
 
-TABLE = "momlint/products/distributions.py"
+TABLE = "momlint/readers/products/distributions.py"
 ENTRY = 'Distribution("Toy", images=("toys/pigeon",), programs=("pigeond",), ports={1883: "mqtt"}),'
 
 

@@ -1,4 +1,4 @@
-"""Tests the recipe for a new packaging format: one new module, and one entry in `momlint/formats/registry.py`."""
+"""Tests the recipe for a new packaging format: one new module, and one entry in `readers/formats/registry.py`."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ import pytest
 from tests.recipes.copied_source import CopiedSource
 from tests.support.repositories import check, codes, mosquitto, write
 
-REGISTRY = "momlint/formats/registry.py"
+REGISTRY = "momlint/readers/formats/registry.py"
 #: A format with the lines ``NAME IMAGE FILE:PATH``. Each starts a container that mounts one file.
 FORMAT = r"""
 import re
 
-from momlint.formats.containers import Container
-from momlint.formats.filesystem import ContainerFiles, Paths, host_mount, open_source
-from momlint.formats.model import Project, Service
+from momlint.readers.formats.containers import Container
+from momlint.readers.formats.filesystem import ContainerFiles, Paths, host_mount, open_source
+from momlint.readers.formats.model import Project, Service
 from momlint.source.values import Scalar
 
 
@@ -41,7 +41,7 @@ def _project(source, access):
         project.services.append(Service(name.value, container, files, networks=networks))
     return project
 """
-ENTRY = '    "pods": Format((".pods",), "momlint.formats.pods:detect", "momlint.formats.pods:read"),\n'
+ENTRY = '    "pods": Format((".pods",), "momlint.readers.formats.pods:detect", "momlint.readers.formats.pods:read"),\n'
 PODS = "".join(
     f"{name} eclipse-mosquitto ./{file}:/mosquitto/config/mosquitto.conf\n"
     for name, file in (("north", "a.conf"), ("south", "b.conf"))
@@ -51,7 +51,7 @@ PODS = "".join(
 @pytest.fixture(scope="module")
 def source(tmp_path_factory: pytest.TempPathFactory) -> CopiedSource:
     copy = CopiedSource(tmp_path_factory.mktemp("source"))
-    copy.add({"momlint/formats/pods.py": FORMAT})
+    copy.add({"momlint/readers/formats/pods.py": FORMAT})
     copy.replace(REGISTRY, "FORMATS: Final = {\n", f"FORMATS: Final = {{\n{ENTRY}")
     return copy
 

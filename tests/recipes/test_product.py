@@ -13,8 +13,8 @@ from tests.recipes.copied_source import CopiedSource
 from tests.support.repositories import mosquitto, write
 
 DESCRIPTION = """\
-from momlint.products.mqtt import FAMILY
-from momlint.products.product import Product, has_line
+from momlint.readers.products.mqtt import FAMILY
+from momlint.readers.products.product import Product, has_line
 
 TOY = Product(
     "toy",
@@ -29,10 +29,10 @@ TOY = Product(
 """
 READER = """\
 from momlint.base.phrasing import phrase
-from momlint.network.locations import TOP, At
-from momlint.network.model import End, Filter, Route
-from momlint.products.mqtt.server import add_ports, add_server
-from momlint.products.settings import open_config, peer_address
+from momlint.model.network.locations import TOP, At
+from momlint.model.network.model import End, Filter, Route
+from momlint.readers.products.mqtt.server import add_ports, add_server
+from momlint.readers.products.settings import open_config, peer_address
 
 
 def read(file, context):
@@ -59,16 +59,16 @@ class ToyWriter(Writer):
 
     remove_forwarding = disconnect
 """
-REGISTRY = "momlint/products/registry.py"
+REGISTRY = "momlint/readers/products/registry.py"
 
 
 @pytest.fixture(scope="module")
 def source(tmp_path_factory: pytest.TempPathFactory) -> CopiedSource:
     copy = CopiedSource(tmp_path_factory.mktemp("source"))
     files = {"__init__": DESCRIPTION, "reader": READER, "writer": WRITER}
-    copy.add({f"momlint/products/toy/{name}.py": text for name, text in files.items()})
+    copy.add({f"momlint/readers/products/toy/{name}.py": text for name, text in files.items()})
     copy.add({"momlint/messages/toy.json": '{"toy-line-not-read": "this line is not read"}'})
-    copy.replace(REGISTRY, "import RABBITMQ\n", "import RABBITMQ\nfrom momlint.products.toy import TOY\n")
+    copy.replace(REGISTRY, "import RABBITMQ\n", "import RABBITMQ\nfrom momlint.readers.products.toy import TOY\n")
     copy.replace(REGISTRY, " QPID,\n", " TOY,\n        QPID,\n")
     return copy
 

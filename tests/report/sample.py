@@ -17,8 +17,8 @@ from momlint.findings import (
     Summary,
     Witness,
 )
+from momlint.findings.verdict import Property, counted_credit
 from momlint.lint.verdict import as_reported, decide
-from momlint.verdict import Property, counted_credit
 
 SIX = """\
 momlint: 1

@@ -10,10 +10,10 @@ import pytest
 
 from momlint import Assumption, Evidence, Property, PropertyState, RequirementState, State, Status, Verdict
 from momlint.findings import Problem, Proof, ProvedStatement, Report
-from momlint.meaning import Meaning
+from momlint.findings.meaning import Meaning
+from momlint.findings.verdict import SolverCheck
 from momlint.report import claims, closing, markdown, obstacles, requirements
 from momlint.report.text import render
-from momlint.verdict import SolverCheck
 from tests.report.sample import BLACK_HOLE, report, span
 from tests.support.verdicts import verdict_in, verdict_text
 

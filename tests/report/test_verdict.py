@@ -9,7 +9,7 @@ import pytest
 
 from momlint.cli import main
 from tests.support.paths import CHECKOUT
-from tests.view.pages import Page
+from tests.tools.view.pages import Page
 
 BRIDGES = str(CHECKOUT / "examples" / "bridges")
 PROVED = str(CHECKOUT / "examples" / "instructions")

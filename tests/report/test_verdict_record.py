@@ -11,11 +11,11 @@ import jsonschema
 import pytest
 
 from momlint import Assumption, Evidence, Property, PropertyState, RequirementState, State, Status, Verdict
+from momlint.findings.masking import mask_report
+from momlint.findings.verdict import RequiredClient
 from momlint.report import FORMATS, Format, markdown, render, sarif
-from momlint.report.masking import mask_report
 from momlint.report.placing import placed
 from momlint.report.schema import json_schema
-from momlint.verdict import RequiredClient
 from tests.report.sample import BLACK_HOLE, report
 
 CLASH = Evidence("MOM809", "a.conf", 5, is_hidden=True)

@@ -15,7 +15,7 @@ from momlint.analysers.catalogue import RULES_WITH_KINDS, Rule, built_in_names, 
 from momlint.base.faults import declared_fault
 from momlint.base.phrasing import entries, phrase, templates
 from momlint.cli import completing
-from momlint.lsp.hovering import on_finding
+from momlint.tools.lsp.hovering import on_finding
 from tests.rules.reasons import OF_STARTING, reasons_in, reported_reasons
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
@@ -102,7 +102,7 @@ def test_each_entry_declares_only_known_facts() -> None:
 @pytest.mark.parametrize("name", ["wrong-port", "no-listener"])
 def test_a_name_leads_to_its_code_and_its_tests(name: str) -> None:
     places = runpy.run_path(str(CHECKOUT / "scripts/find_fault.py"))["places"](name)
-    assert any(place.startswith("momlint/checks/hops/connecting.py:") for place in places["Reported"])
+    assert any(place.startswith("momlint/readers/checks/hops/connecting.py:") for place in places["Reported"])
     assert any(place.startswith("momlint/messages/") for place in places["Declared"])
     assert len(places["Tested"]) > 1
 

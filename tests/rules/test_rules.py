@@ -29,7 +29,8 @@ CHECKS = {
     PUBSUB: "momlint.analysers.clients.checks",
     DELIVERY: "momlint.analysers.sites.checks",
 }
-#: Rules that no single file triggers. tests/analysers covers MOM901 and MOM902, and tests/products covers MOM802.
+#: Rules that no single file triggers. tests/analysers covers MOM901 and MOM902, and tests/readers/products covers
+#: MOM802.
 WITHOUT_FIXTURE = {"MOM504", "MOM507", "MOM802", "MOM836", "MOM901", "MOM902"}
 CASES = sorted(path for path in HERE.glob("MOM*/*") if path.suffix in (".yaml", ".conf", ".json"))
 #: Most small topologies have a single point of failure, so MOM501 is enabled only for the fixtures of these rules.
@@ -100,7 +101,9 @@ def test_rule_has_a_description_and_fixtures(name: RuleName) -> None:
     if name.family in CHECKS:
         module = importlib.import_module(f"{CHECKS[name.family]}.find_{name.id.replace('-', '_')}")
         assert name.code in module.__doc__.splitlines()[0]
-    if name.code in WITHOUT_FIXTURE or rule.base:  # tests/effects/test_rules.py covers the rules that need a base.
+    if (
+        name.code in WITHOUT_FIXTURE or rule.base
+    ):  # tests/comparison/effects/test_rules.py covers the rules that need a base.
         return
     kinds = {case.stem.split("-")[0] for case in CASES if case.parent.name == name.code}
     assert kinds == {"pass", "fail"}

@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 
 from momlint.base.read_cache import caching
 from momlint.findings import Report
-from momlint.inputs.units import units_of
 from momlint.lint import Options, lint_units
-from momlint.workers import Serial, ShardLimits
-from momlint.workers.check import LARGE, check_units, read_on_workers
-from momlint.workers.spread import FROM
-from momlint.workers.work import Fetch, Runner
+from momlint.readers.inputs.units import units_of
+from momlint.run.workers import Serial, ShardLimits
+from momlint.run.workers.check import LARGE, check_units, read_on_workers
+from momlint.run.workers.spread import FROM
+from momlint.run.workers.work import Fetch, Runner
 
 
 def lint_files(

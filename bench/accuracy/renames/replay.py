@@ -21,17 +21,18 @@ from bench.accuracy.replay_changes import git, in_temporary_clone
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE
 from momlint.base.errors import UsageError
 from momlint.base.old_files import is_old, old_name, plain_name
+from momlint.comparison.renames.check import RenameCheck
+from momlint.comparison.renames.files import is_scanned
+from momlint.comparison.renames.mentions import replacements_in
+from momlint.comparison.revisions.base_copy import text_of
+from momlint.comparison.revisions.edited_files import edited_files
+from momlint.comparison.revisions.git import SUBMODULE, GitRepository, TreeEntry
+from momlint.comparison.revisions.moves import moved_files
+from momlint.comparison.revisions.revision import blob_reader
 from momlint.findings import Finding
-from momlint.renames.files import is_scanned
-from momlint.renames.mentions import replacements_in
 from momlint.run.arguments import Arguments
-from momlint.run.base_copy import text_of
 from momlint.run.checking import Run
-from momlint.run.edited_files import edited_files
-from momlint.run.git import SUBMODULE, GitRepository, TreeEntry
-from momlint.run.moves import moved_files
-from momlint.run.renames import RenameCheck
-from momlint.run.revision import blob_reader
+from momlint.run.options import comparison_arguments_of
 from momlint.source.decoding import Text, decode
 
 MAX_BYTES = MAX_MEGABYTES * MEGABYTE
@@ -77,7 +78,8 @@ def findings_of(commit: str, read_blob: ReadBlob) -> list[Finding]:
         return decode(read_blob(edited.old_files[plain_name(file)]))[0] if is_old(file) else text_of(file, workspace)
 
     with run.reading():
-        return RenameCheck(edited, run.arguments, set(), read, run.options).check(run.units(), []).findings
+        arguments = comparison_arguments_of(run.arguments)
+        return RenameCheck(edited, arguments, set(), read, run.options).check(run.units(), []).findings
 
 
 def replay(source: Path, last: str, count: int) -> Iterator[str]:

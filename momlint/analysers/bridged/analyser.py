@@ -23,7 +23,7 @@ from momlint.base.clock import with_timer_paused
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft, Problem, Proof, Summary
-from momlint.verdict import Credit, Property, add_credit, counted_credit
+from momlint.findings.verdict import Credit, Property, add_credit, counted_credit
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
     from momlint.findings import Place
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 #: The default time limit per query, in seconds.
 SECONDS = 60.0

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import joined
 from momlint.findings import ProvedStatement
-from momlint.source.client_options import NEEDED_OPTIONS
+from momlint.model.facts.client_options import NEEDED_OPTIONS
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 #: What a publisher must do for its messages to last. A Kafka cluster has an assumption of its own for that.
 _LASTING = {"mqtt": "QoS 1", "amqp": "persistent messages", "jms": "persistent messages", "nats": "acknowledgements"}

@@ -19,7 +19,7 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.usage import FilterUsage
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.topology.syntaxes import SEPARATORS, Syntax
+from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 
 
 def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda place: place) -> Iterator[Draft]:

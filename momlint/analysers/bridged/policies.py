@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.propagation.outcomes import AnalysedClass
     from momlint.analysers.bridged.specifications.spec_checks import Ask
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.topology.resolved import Topic
+    from momlint.model.topology.resolved import Topic
 
 
 class _Client(NamedTuple):

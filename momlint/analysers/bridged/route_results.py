@@ -29,9 +29,9 @@ from momlint.analysers.bridged.storage.store_outages import Situation, StoreAvai
 from momlint.analysers.bridged.storage.store_trials import Stopper, Stoppers
 from momlint.analysers.stores.domains import any_member, domain_outages, judge_store
 from momlint.analysers.stores.outages import Outage, exactly
-from momlint.source.stores import Store
-from momlint.topology.resolved import Topology
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.facts.stores import Store
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.resolved_clients import ClientEnd
 
 Key = TypeVar("Key")
 #: A route delivers, is exempt, loses messages, has a client that cannot work, needs a store that accepts no writes, or

@@ -13,7 +13,7 @@ from typing import NamedTuple, NoReturn
 from momlint.analysers.clients.form import All, Any, Atom, ClientConstant, Formula, Kind, Negation
 from momlint.analysers.temporal.syntax import FormulaError
 from momlint.base.phrasing import phrase
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.topology.validation.nearest import did_you_mean
 
 #: The nesting limit, far above that of any realistic formula.
 MAX_DEPTH = 100

@@ -160,7 +160,7 @@ class ClientQueries:
         if answer.model is None or invariant is None:
             return  # An exhaustive forward search produces no invariant.
         from momlint.analysers.clients.certificate import violation
-        from momlint.solving.limits import GaveUp, SolverLimits
+        from momlint.analysers.solving.limits import GaveUp, SolverLimits
 
         deadline = None if self.request.timeout is None else cpu_seconds() + self.request.timeout
         limits = SolverLimits(int(self.seconds * _RLIMIT_PER_SECOND), deadline, self.request.timeout)

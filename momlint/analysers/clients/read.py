@@ -21,12 +21,12 @@ from momlint.analysers.interface import is_new
 from momlint.analysers.temporal.syntax import FormulaError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.topology.places import pubsub_places as places
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.topology.places import pubsub_places as places
+from momlint.model.topology.validation.nearest import did_you_mean
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
-    from momlint.topology.sections.pubsub_model import (
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.sections.pubsub_model import (
         ClientsEntry,
         PropertyEntry,
         PubsubBrokerEntry,

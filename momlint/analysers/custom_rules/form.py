@@ -11,7 +11,7 @@ from momlint.base.phrasing import listed
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from momlint.topology.resolved import Broker, Topic
+    from momlint.model.topology.resolved import Broker, Topic
 
 #: The built-in checks that a custom rule can use.
 CheckName: TypeAlias = Literal["stays-within", "survives", "hops-within"]

@@ -273,6 +273,6 @@ def _listed(words: Collection[str], conjunction: str = "and") -> str:
 
 def _did_you_mean(word: str, words: Collection[str]) -> str:
     # Imported late, because only typing errors need it.
-    from momlint.topology.validation.nearest import did_you_mean
+    from momlint.model.topology.validation.nearest import did_you_mean
 
     return did_you_mean(word, words)

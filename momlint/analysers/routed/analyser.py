@@ -22,16 +22,16 @@ from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft, Place, Proof, Summary
-from momlint.topology.files import is_address
-from momlint.topology.load import LoadedTopology
-from momlint.verdict import Credit, Property
+from momlint.findings.verdict import Credit, Property
+from momlint.model.topology.files import is_address
+from momlint.model.topology.load import LoadedTopology
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import Measure
     from momlint.analysers.routed.diagnosis.context import CheckContext
     from momlint.analysers.routed.recovery.colours import FailedElements
     from momlint.findings import ReportSection
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 #: The rule categories that `momlint.analysers.routed.checks` implements.
 FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "spec", "topology"})

@@ -25,14 +25,14 @@ from momlint.analysers.routed.overlay.tables import usable_hops
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.base.errors import InternalError
-from momlint.report.change_records import KINDS, ComparedPath, Comparison, FailureScenario, Kind, RoutedChange
-from momlint.topology.takeover import split_brokers
+from momlint.findings.change_records import KINDS, ComparedPath, Comparison, FailureScenario, Kind, RoutedChange
+from momlint.model.topology.takeover import split_brokers
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.needs import Needs
-    from momlint.topology.resolved import Topic, Topology
+    from momlint.model.topology.resolved import Topic, Topology
 
 #: The maximum number of tolerated failures to enumerate.
 MAX_PROMISED = 2_000

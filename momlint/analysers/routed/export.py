@@ -14,8 +14,8 @@ from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.recovery.colours import FailedElements, groups_of, name_of_failure, tolerated
 from momlint.analysers.routed.recovery.implied import implied_failures
-from momlint.topology.resolved import Colour, Topology
-from momlint.topology.takeover import split_brokers
+from momlint.model.topology.resolved import Colour, Topology
+from momlint.model.topology.takeover import split_brokers
 
 #: The most tolerated failures that get a colour in the delivery part of an SMT-LIB script.
 MAX_EXPORTED = 2_000

@@ -19,13 +19,13 @@ from momlint.analysers.routed.overlay.latency import timings
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
-from momlint.report.change_records import Overrun
+from momlint.findings.change_records import Overrun
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.topology.resolved import Topic, Topology
+    from momlint.model.topology.resolved import Topic, Topology
 
 #: ``late``: the message arrives but exceeds a budget. ``down``: an end has failed, and no broker takes it over.
 RouteStatus: TypeAlias = Literal["holds", "late", "lost", "down"]

@@ -27,7 +27,7 @@ from momlint.analysers.routed.requests import (
 )
 from momlint.base.clock import cpu_seconds, limited
 from momlint.base.phrasing import phrase
-from momlint.verdict import Credit, Property, SolverCheck, add_credit
+from momlint.findings.verdict import Credit, Property, SolverCheck, add_credit
 
 if TYPE_CHECKING:
     import numpy as np
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.smv.engine import SmvEngine
     from momlint.analysers.temporal.result import SpecResult
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
-    from momlint.topology.resolved import Spec
+    from momlint.model.topology.resolved import Spec
 
 T = TypeVar("T")
 
@@ -347,7 +347,7 @@ class QueryRunner:
 
     def witness_solver(self) -> SmtEngine | None:
         """Return an engine for the witness of the budgets, or None if `settle` will not ask for one."""
-        from momlint.solving.choose import has_integers
+        from momlint.analysers.solving.choose import has_integers
 
         if self.engine == "auto" or (self.engine == "smt" and not has_integers(self.solver)):
             return self._smt(self.timeout or QUESTION_SECONDS).for_part()

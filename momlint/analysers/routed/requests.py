@@ -26,7 +26,7 @@ from momlint.analysers.routed.questions.question import (
     Verdict,
 )
 from momlint.analysers.routed.questions.spread import InParts
-from momlint.verdict import Property
+from momlint.findings.verdict import Property
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from momlint.analysers.temporal.formula import Formula
     from momlint.analysers.temporal.result import SpecResult
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
-    from momlint.topology.resolved import Spec
+    from momlint.model.topology.resolved import Spec
 
 #: The name of an engine. Specifications always use ``ctl``.
 Decider: TypeAlias = Literal["graph", "smt", "nusmv", "ctl"]

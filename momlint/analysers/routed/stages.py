@@ -1,7 +1,7 @@
 """Check one block of large Parquet recovery tables, so that no process has to read all their routes.
 
-A *block* is a range of destinations and a range of colours. `momlint.workers.tables` runs `check_block` for each block
-and merges the reports.
+A *block* is a range of destinations and a range of colours. `momlint.run.workers.tables` runs `check_block` for each
+block and merges the reports.
 
 A *colour* is a failure scenario.
 """
@@ -23,13 +23,13 @@ from momlint.analysers.routed.overlay.super_tables import FileRows, RecoveryTabl
 from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.analysers.routed.recovery.read import read_destinations
 from momlint.base.errors import ReplayError
-from momlint.verdict import Property
+from momlint.findings.verdict import Property
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.interface import Request
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 
 def check_block(

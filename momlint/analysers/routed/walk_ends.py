@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.analysers.routed.overlay.following import live_arc
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.base.phrasing import counted, joined
-from momlint.topology.takeover import ROLES, server_of
+from momlint.model.topology.takeover import ROLES, server_of
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.following import MessagePath
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 
 class ClientMove(NamedTuple):

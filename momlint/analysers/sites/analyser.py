@@ -10,11 +10,11 @@ from momlint.analysers.interface import Outcome, Request, verdicts
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed
 from momlint.findings import Draft, Proof, ProvedStatement, Summary
-from momlint.verdict import Property, counted_credit
+from momlint.findings.verdict import Property, counted_credit
 
 if TYPE_CHECKING:
     from momlint.analysers.sites.queries import FailoverCheck
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 #: The rule category implemented in `momlint.analysers.sites.checks`.
 FAMILY: Final = "delivery"

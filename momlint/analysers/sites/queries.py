@@ -25,9 +25,9 @@ from momlint.analysers.sites.world import (
     FailoverModel,
     Fault,
 )
+from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.solving.limits import SolverLimits
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import Request

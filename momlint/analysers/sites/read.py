@@ -17,12 +17,12 @@ from momlint.analysers.sites.form import (
 )
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.topology.places import delivery_places
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.topology.places import delivery_places
+from momlint.model.topology.validation.nearest import did_you_mean
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
-    from momlint.topology.sections.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.sections.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
 
 #: The numbering schemes allowed for each order. The first is the default.
 _NUMBERINGS: dict[str, tuple[Numbering, ...]] = {"fifo": ("publisher", "link"), "total": ("sequencer", "subscriber")}

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.sites.world import CLIENT
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
-from momlint.topology.places import delivery_places
+from momlint.model.topology.places import delivery_places
 
 if TYPE_CHECKING:
     from momlint.analysers.sites.queries import FailoverCheck, FailoverViolation

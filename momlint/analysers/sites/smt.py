@@ -20,12 +20,12 @@ from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.sites.world import CLIENT, FAULTS, FailoverCounterexample, FailoverModel, FailoverStep, Fault
+from momlint.analysers.solving.choose import open_session
 from momlint.base.rendering import template
-from momlint.solving.choose import open_session
 
 if TYPE_CHECKING:
-    from momlint.solving.limits import SolverLimits
-    from momlint.solving.session import SolverModel
+    from momlint.analysers.solving.limits import SolverLimits
+    from momlint.analysers.solving.session import SolverModel
 
 
 class _Option(NamedTuple):

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from momlint.analysers.stores.symmetry import alike
 from momlint.base.rendering import template
-from momlint.source.stores import Cluster, DomainKind, Placement, SpreadRule, Store
+from momlint.model.facts.stores import Cluster, DomainKind, Placement, SpreadRule, Store
 
 #: The numbers of some pools.
 Pools: TypeAlias = tuple[int, ...]

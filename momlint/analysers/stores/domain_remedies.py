@@ -11,7 +11,7 @@ from typing import NamedTuple
 from momlint.analysers.stores.domain_query import ZONE_LABEL, DomainOutage
 from momlint.analysers.stores.domains import ASPECTS, DomainFailure, judge_store
 from momlint.base.phrasing import counted, listed
-from momlint.source.stores import (
+from momlint.model.facts.stores import (
     AffinityRule,
     Cluster,
     DisruptionBudget,

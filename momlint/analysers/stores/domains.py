@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.analysers.stores.domain_query import DOMAIN_OF_LABEL, DomainOutage, DomainQuery, DomainRules, MemberPools
 from momlint.analysers.stores.layouts import StoppingLayout, fewest_domains, stopping_layout
 from momlint.base.phrasing import counted, phrase
-from momlint.source.stores import (
+from momlint.model.facts.stores import (
     AffinityRule,
     Cluster,
     DisruptionBudget,
@@ -25,7 +25,7 @@ from momlint.source.stores import (
 )
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Tolerate
+    from momlint.model.topology.resolved import Tolerate
 
 #: The rules that decide each key. Members in different zones are also on different machines.
 ASPECTS: Final[dict[str, tuple[PlacementAspect, ...]]] = {
@@ -63,7 +63,7 @@ class DomainResult(NamedTuple):
     unknown: str = ""
     #: The location of what is unknown, and the advice for it.
     setting: StoreSetting | None = None
-    #: The conditions of the proof, as `momlint.verdict.Assumption` names them.
+    #: The conditions of the proof, as `momlint.findings.verdict.Assumption` names them.
     assumed: tuple[str, ...] = ()
     #: The query that decided the result, for the solver to confirm.
     query: DomainQuery | None = None

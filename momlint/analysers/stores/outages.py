@@ -11,7 +11,7 @@ from itertools import chain, combinations
 from typing import NamedTuple
 
 from momlint.analysers.stores.dealing import most_lost
-from momlint.source.stores import Cluster, Store
+from momlint.model.facts.stores import Cluster, Store
 
 
 class RiskGroup(NamedTuple):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from momlint.source.stores import Location, Store, StoreSetting
+from momlint.model.facts.stores import Location, Store, StoreSetting
 
 #: With fewer copies for a write, an acknowledged message can be lost with one member.
 _SAFE_NEEDS = 2

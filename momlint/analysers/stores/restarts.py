@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from momlint.base.phrasing import listed, phrase
-from momlint.source.durability import KEPT, Durability, worst
-from momlint.source.stores import Cluster, ClusterMember, DataFolder, Store, StoreSetting
+from momlint.model.facts.durability import KEPT, Durability, worst
+from momlint.model.facts.stores import Cluster, ClusterMember, DataFolder, Store, StoreSetting
 
 
 def after_restart(cluster: Cluster, store: Store) -> Durability:

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from momlint.analysers.stores.outages import spare_copies
 from momlint.analysers.stores.restarts import after_restart
-from momlint.source.durability import Durability
-from momlint.source.stores import Cluster, Store
+from momlint.model.facts.durability import Durability
+from momlint.model.facts.stores import Cluster, Store
 
 
 class Strength(NamedTuple):

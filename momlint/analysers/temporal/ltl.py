@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.formula import TRUE, BooleanOperation, Formula, Not, TemporalOperation, subformulas
 from momlint.analysers.temporal.system import System, SystemRun, fixpoint, junction, walk_to
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import phrase
-from momlint.solving.limits import GaveUp
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

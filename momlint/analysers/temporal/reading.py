@@ -15,7 +15,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Spec, Topology
+    from momlint.model.topology.resolved import Spec, Topology
 
 #: The sections that declare the names a specification may use.
 _NAMES = ("brokers", "topics", "failures.colours", "failures.takeover")

@@ -32,7 +32,7 @@ from momlint.analysers.temporal.formula import (
 )
 from momlint.analysers.temporal.syntax import Binary, ConstantNode, FormulaError, NameNode, Node, SetNode, Unary
 from momlint.base.phrasing import phrase
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.topology.validation.nearest import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.analysers.temporal.vocabulary import SpecVocabulary

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.topology.takeover import Role, Takeovers, targets_of
+from momlint.model.topology.takeover import Role, Takeovers, targets_of
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 
 class TopicEnds(NamedTuple):

@@ -12,7 +12,7 @@ from momlint.base.writing import Rewrite, current_content, rewrite_files
 from momlint.cli import exits
 from momlint.cli.console import Progress, complain
 from momlint.cli.outputs import note_printer
-from momlint.report.baseline import of_findings, written
+from momlint.findings.baseline import of_findings, written
 from momlint.run.arguments import Arguments
 from momlint.run.checking import all_findings
 

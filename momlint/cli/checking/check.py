@@ -21,7 +21,7 @@ from momlint.cli.outputs import (
     write_certificate,
 )
 from momlint.findings import OWN_FAULT, Severity
-from momlint.inputs.discovery import discover
+from momlint.readers.inputs.discovery import discover
 from momlint.run import config
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.checking import Run
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.cache.results import RunCache
     from momlint.findings import Report
     from momlint.report.options import Notes
+    from momlint.run.cache.results import RunCache
     from momlint.run.config import FailOnName, FormatName
 
 
@@ -65,7 +65,7 @@ def check(arguments: Arguments) -> int:
         _watch(arguments)
     cache = None
     if not (arguments.no_cache or arguments.fix or arguments.certificate or discover.STDIN in paths_of(arguments)):
-        from momlint.cache.results import RunCache
+        from momlint.run.cache.results import RunCache
 
         cache = RunCache.open(arguments.cache_dir, (arguments.max_file_mb or MAX_MEGABYTES) * MEGABYTE)
     return _check(arguments)[0] if cache is None else _check_with(cache, arguments)
@@ -96,7 +96,7 @@ def _check_with(cache: RunCache, arguments: Arguments) -> int:
         for text in notes:
             note_printer(arguments)(text)
         return _write(output)
-    from momlint.report.masking import mask
+    from momlint.findings.masking import mask
 
     notes = []
 

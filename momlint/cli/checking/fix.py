@@ -14,15 +14,15 @@ from momlint.cli import exits
 from momlint.cli.console import Progress, complain, read_stdin, write
 from momlint.cli.outputs import note_printer
 from momlint.findings import OWN_FAULT, Position, Severity, Span
-from momlint.inputs.discovery import discover
-from momlint.report.masking import mask_lines
-from momlint.report.masking.variables import excerpt, without_variables
+from momlint.findings.masking import mask_lines
+from momlint.findings.masking.variables import excerpt, without_variables
+from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
-    from momlint.fixing.fixer import Fixer, FixResult
+    from momlint.tools.fixing.fixer import Fixer, FixResult
 
 #: The number of unchanged lines on each side of a change in a diff.
 _CONTEXT = 3
@@ -36,7 +36,7 @@ def fix(arguments: Arguments, *, diff: bool, safe: bool, only_changes: bool = Fa
     """
     run = Run(arguments, note_printer(arguments))
     options, files, failures = run.options, run.files, run.failures
-    from momlint.fixing.fixer import Fixer
+    from momlint.tools.fixing.fixer import Fixer
 
     piped = {}
     if discover.STDIN in files:
@@ -74,7 +74,7 @@ def fix(arguments: Arguments, *, diff: bool, safe: bool, only_changes: bool = Fa
 
 def fix_in_place(run: Run) -> None:
     """Fix the files of ``check --fix``, and list the edits on standard error. The check reports what is left."""
-    from momlint.fixing.fixer import Fixer
+    from momlint.tools.fixing.fixer import Fixer
 
     fixer = Fixer(run.options)
     with Progress(not run.arguments.quiet) as progress, run.reading():

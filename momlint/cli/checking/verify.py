@@ -11,13 +11,13 @@ from momlint.base.escaping import plain_path, printable
 from momlint.base.phrasing import counted, joined
 from momlint.cli import exits
 from momlint.cli.console import write
-from momlint.verdict import Standing
+from momlint.findings.verdict import Standing
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.routed.certificate.form import ProvedCounts
-    from momlint.certificates.routed import VerifiedRecord
-    from momlint.inputs.opened import Opened
+    from momlint.lint.certificate_files.routed import VerifiedRecord
+    from momlint.readers.inputs.opened import Opened
 
 #: The solver's resource limit per property. Unlike a timeout, it gives the same result on every machine.
 _RLIMIT: Final = 2_000_000_000
@@ -29,7 +29,7 @@ def verify(path: str) -> int:
     Raise `UsageError` if the file is unreadable.
     """
     from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.certificates.routed import read_records
+    from momlint.lint.certificate_files.routed import read_records
 
     try:
         records = read_records(path)
@@ -51,7 +51,7 @@ def _topology_of(record: Mapping[str, Any]) -> tuple[str, str]:
 
 def _accepted(record: Mapping[str, Any], folder: str) -> list[str]:
     """Check a record and return the lines that describe what it proves. Raise `InvalidCertificate` if it is invalid."""
-    from momlint.certificates.routed import accept
+    from momlint.lint.certificate_files.routed import accept
 
     if record.get("discipline") == "bridged":
         return [_of_bridges(record, folder)]
@@ -71,7 +71,7 @@ def _of_bridges(record: Mapping[str, Any], folder: str) -> str:
     """Check a record about a bridged topology and return the line that states what it proves."""
     from momlint.analysers.bridged.certificate.checking import Unproved
     from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.certificates.bridged import check_record
+    from momlint.lint.certificate_files.bridged import check_record
 
     try:
         file, topology, routes, required, opened = check_record(record, folder, _find_paths)
@@ -137,8 +137,8 @@ def _of_clients(record: Mapping[str, Any], folder: str) -> list[str]:
     from momlint.analysers.clients.certificate.record import InvalidClientProof, check_record
     from momlint.analysers.clients.read import read
     from momlint.analysers.routed.certificate.form import InvalidCertificate
-    from momlint.certificates.routed import open_record
-    from momlint.solving.limits import GaveUp, SolverLimits
+    from momlint.analysers.solving.limits import GaveUp, SolverLimits
+    from momlint.lint.certificate_files.routed import open_record
 
     main, loaded = open_record(record, folder)
     assert loaded.topology is not None

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NoReturn, TypeAlias
 
 from momlint.base.access import CONFIGURATIONS
-from momlint.inputs.discovery import discover
+from momlint.readers.inputs.discovery import discover
 
 #: The minimum number of seconds between polls. The pause grows so that polling uses at most a tenth of the time.
 PAUSE = 0.3

@@ -255,8 +255,8 @@ def check(
 def clean(cache_dir: CacheDir = None) -> None:
     """Remove the cached results of check."""
     from momlint.base.phrasing import counted
-    from momlint.cache.store import default_folder, remove_entries
     from momlint.cli.console import write
+    from momlint.run.cache.store import default_folder, remove_entries
 
     folder = cache_dir or default_folder()
     write(f"Removed {counted(remove_entries(folder) if folder else 0, 'cache entry', 'cache entries')}.\n")

@@ -21,8 +21,8 @@ from momlint.base.errors import UsageError
 if TYPE_CHECKING:
     import networkx as nx
 
-    from momlint.topology.resolved import Broker, Link
-    from momlint.topology.resolved import Topology as ResolvedTopology
+    from momlint.model.topology.resolved import Broker, Link
+    from momlint.model.topology.resolved import Topology as ResolvedTopology
 
 #: The edge attributes for each link field. The first attribute that an edge has is used.
 LINK_NUMBERS: Final = {

@@ -8,7 +8,7 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits
 from momlint.cli.console import Progress, complain
 from momlint.cli.outputs import note_printer
-from momlint.inputs.discovery import discover
+from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.run.options import config_of, settings_of
@@ -26,9 +26,9 @@ def inventory(
     reading: ReadingOptions,
 ) -> int:
     """Write the inventory tables of the inputs at `paths` and return the exit code."""
-    from momlint.workers.choose import on_spark
-    from momlint.workers.guard import DEADLINE, ShardLimits
-    from momlint.workers.inventory import check_output, write_inventory
+    from momlint.run.workers.choose import on_spark
+    from momlint.run.workers.guard import DEADLINE, ShardLimits
+    from momlint.run.workers.inventory import check_output, write_inventory
 
     if discover.STDIN in paths:
         raise UsageError("an inventory cannot read standard input; name files or folders")

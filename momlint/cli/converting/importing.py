@@ -11,17 +11,17 @@ from momlint.base.access import read_regular, reason
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
-from momlint.flow.topology import OpenedTopology, topologies_of, unread_input
-from momlint.inputs.discovery import discover
-from momlint.inputs.kinds import classify
-from momlint.inputs.overview import real_location
-from momlint.products.registry import kind_of
-from momlint.report.masking import mask, mask_lines, mask_problem
+from momlint.findings.masking import mask, mask_lines, mask_problem
+from momlint.readers.inputs.discovery import discover
+from momlint.readers.inputs.kinds import classify
+from momlint.readers.inputs.overview import real_location
+from momlint.readers.products.registry import kind_of
 from momlint.run.reading import ReadingOptions
+from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 if TYPE_CHECKING:
     from momlint.findings import Problem
-    from momlint.inputs.opened import Opened
+    from momlint.readers.inputs.opened import Opened
 
 
 #: The maximum number of problems printed to standard error.
@@ -54,7 +54,7 @@ def import_files(
         raise UsageError("--label is for graphs; these are broker configuration files")
     from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.lint import Options
-    from momlint.network.export import topology_lines
+    from momlint.model.network.export import topology_lines
 
     codes = {rule: code for code, rule in Options().names()}
     documents: list[str] = []

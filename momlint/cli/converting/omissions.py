@@ -6,7 +6,7 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from momlint.topology import Topology
+    from momlint.model.topology import Topology
 
 _COMMENT_SIGNS = {"smv": "--", "smt2": ";"}
 

@@ -14,7 +14,7 @@ from momlint.run.reading import ReadingOptions
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.topology import LoadedTopology, Topology
+    from momlint.model.topology import LoadedTopology, Topology
 
 #: The output languages. ``cub`` (Cubicle) describes publish/subscribe clients.
 LANGUAGES = ("smv", "smt2", "graphml", "cub", "yaml")
@@ -55,7 +55,7 @@ def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments
         return _cub(loaded)
     if arguments.to == "yaml":
         from momlint.analysers.routed.recovery.quoting import yaml_name
-        from momlint.topology.long_form import long_form
+        from momlint.model.topology.long_form import long_form
 
         return long_form(loaded, yaml_name)
     if arguments.to == "graphml":

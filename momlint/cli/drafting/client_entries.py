@@ -15,7 +15,7 @@ from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic, EntryClient
 from momlint.cli.drafting.folding import without_repeats
 from momlint.cli.drafting.omissions import with_client_remarks
-from momlint.topology import Topology
+from momlint.model.topology import Topology
 
 
 def with_clients(draft: Requirements, topologies: Sequence[Topology], trial: DraftChecker) -> Requirements:

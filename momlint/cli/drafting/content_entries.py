@@ -14,9 +14,9 @@ from collections.abc import Iterator, Sequence
 
 from momlint.cli.console import complain
 from momlint.cli.drafting.entries import DraftedTopic
-from momlint.network.content import ContentNetwork, Path, Sample, passage_of
-from momlint.network.declared import coverage_of
-from momlint.network.network import Link
+from momlint.model.network.content import ContentNetwork, Path, Sample, passage_of
+from momlint.model.network.declared import coverage_of
+from momlint.model.network.network import Link
 
 _MAX_KEY_LENGTH = 100
 

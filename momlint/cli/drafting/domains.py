@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from momlint.cli.drafting.drafts import DraftChecker, Requirements
-from momlint.topology import Topology
+from momlint.model.topology import Topology
 
 #: Most regions have this many zones. No file shows that, so a draft only suggests it.
 _USUAL_ZONES: Final = 3

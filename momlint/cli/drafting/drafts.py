@@ -14,14 +14,14 @@ from momlint.base.phrasing import fields_of
 from momlint.base.read_cache import caching
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Report
-from momlint.flow.topology import OpenedTopology, topologies_of
-from momlint.inputs.opened import Opened
-from momlint.inputs.opening import open_unit
+from momlint.findings.baseline import Baseline
 from momlint.lint import report_on
 from momlint.lint.working_links import without_broken_links
-from momlint.report.baseline import Baseline
+from momlint.model.topology import LoadedTopology
+from momlint.readers.inputs.opened import Opened
+from momlint.readers.inputs.opening import open_unit
 from momlint.run.checking import Run
-from momlint.topology import LoadedTopology
+from momlint.tools.flow.topology import OpenedTopology, topologies_of
 
 _REQUEST = Request(selects=lambda _: True, engine="graph")
 #: A name with a list of brokers.

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
-from momlint.products.mqtt.samples import SAMPLE
-from momlint.report.masking import mask
+from momlint.findings.masking import mask
+from momlint.readers.products.mqtt.samples import SAMPLE
 from momlint.source.placeholders import find_placeholders
 from momlint.source.scalars import resolve_plain
 

@@ -16,8 +16,8 @@ from momlint.base.writing import Rewrite, current_content, rewrite_files, write_
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.information.schema import schema_of
-from momlint.inputs.kinds import has_topology_name
-from momlint.inputs.opened import Opened
+from momlint.readers.inputs.kinds import has_topology_name
+from momlint.readers.inputs.opened import Opened
 from momlint.run.reading import ReadingOptions
 
 #: The JSON Schema file that is written next to the topology, for editors without ``momlint lsp``.
@@ -95,9 +95,9 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
     """
     from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.cli.converting.importing import deployments
-    from momlint.flow.topology import unread_input
-    from momlint.network.export import manifest_lines
-    from momlint.products.registry import PRODUCTS
+    from momlint.model.network.export import manifest_lines
+    from momlint.readers.products.registry import PRODUCTS
+    from momlint.tools.flow.topology import unread_input
 
     if kind not in PRODUCTS:
         raise UsageError(f"--from takes {', '.join(PRODUCTS)}, not {kind}")
@@ -132,10 +132,10 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
 
 def _open(kind: str, paths: Sequence[str], reading: ReadingOptions) -> list[Opened]:
     """Open the deployments and topologies at `paths`. Read a named file as `kind` if its product cannot be detected."""
-    from momlint.inputs.discovery.discover import kind_on_disk
-    from momlint.inputs.opening import open_unit
-    from momlint.inputs.overview import gaps
-    from momlint.inputs.units import units_of
+    from momlint.readers.inputs.discovery.discover import kind_on_disk
+    from momlint.readers.inputs.opening import open_unit
+    from momlint.readers.inputs.overview import gaps
+    from momlint.readers.inputs.units import units_of
 
     run = topologies.run_of(paths, reading)
     if run.failures:

@@ -12,9 +12,9 @@ from momlint.base.globs import matching_names
 from momlint.base.phrasing import joined
 from momlint.cli.drafting.drafts import Requirements
 from momlint.cli.drafting.entries import DraftedTopic
-from momlint.source.clients import ClientHop, ClientName
-from momlint.topology import Topology
-from momlint.verdict import Standing
+from momlint.findings.verdict import Standing
+from momlint.model.facts.clients import ClientHop, ClientName
+from momlint.model.topology import Topology
 
 _HAS_FAULT = "A fault stops it; `momlint check` shows which."
 

@@ -15,11 +15,11 @@ from momlint.cli.drafting.drafts import DraftChecker, DraftedQueue, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.cli.drafting.survivors import store_keys
 from momlint.lint.working_links import configured_network
-from momlint.network.model import NodeId
-from momlint.network.network import Network
-from momlint.network.queues import QueueNetwork, QueueRoutes
-from momlint.products.activemq.model import forwarded_queues
-from momlint.topology import LoadedTopology, Topology
+from momlint.model.network.model import NodeId
+from momlint.model.network.network import Network
+from momlint.model.network.queues import QueueNetwork, QueueRoutes
+from momlint.model.topology import LoadedTopology, Topology
+from momlint.readers.products.activemq.model import forwarded_queues
 
 #: The most combinations of a filter, a publisher and a queue that are tried.
 _MAX_PROBES = 2000

@@ -13,7 +13,6 @@ from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.access import Access, reason
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
-from momlint.census import CensusEntry, WorkloadRole
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.drafting.client_entries import with_clients
@@ -27,25 +26,26 @@ from momlint.cli.drafting.queue_entries import with_bound_queues, with_forwarded
 from momlint.cli.drafting.standbys import with_failover
 from momlint.cli.drafting.survivors import with_durability, with_remaining_durability, with_survivors
 from momlint.findings import Report
-from momlint.flow.topology import OpenedTopology, topologies_of, unread_input
-from momlint.inputs.grouping import deployments_named
-from momlint.inputs.lookup import deployments_at
-from momlint.inputs.model import Deployment
-from momlint.inputs.opened import Opened
-from momlint.inputs.opening import open_unit
-from momlint.inputs.overview import census_of
+from momlint.findings.census import CensusEntry, WorkloadRole
+from momlint.findings.masking import mask
+from momlint.findings.verdict import Status
 from momlint.lint.working_links import without_broken_links
-from momlint.network.lowering import Lowered
-from momlint.network.publishing import ReservedTopics
-from momlint.products.mqtt.samples import SAMPLE
-from momlint.products.naming import stem_of
+from momlint.model.network.lowering import Lowered
+from momlint.model.network.publishing import ReservedTopics
+from momlint.model.topology import Topology
+from momlint.readers.inputs.grouping import deployments_named
+from momlint.readers.inputs.lookup import deployments_at
+from momlint.readers.inputs.model import Deployment
+from momlint.readers.inputs.opened import Opened
+from momlint.readers.inputs.opening import open_unit
+from momlint.readers.inputs.overview import census_of
+from momlint.readers.products.mqtt.samples import SAMPLE
+from momlint.readers.products.naming import stem_of
 from momlint.report.census import unchecked_lines
-from momlint.report.masking import mask
 from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
 from momlint.source.placeholders import find_placeholders
-from momlint.topology import Topology
-from momlint.verdict import Status
+from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 #: The key for a router network, which delivers every address in the same way.
 _ANY_ADDRESS = "any-address"

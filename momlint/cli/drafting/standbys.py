@@ -18,7 +18,7 @@ from momlint.base.globs import matching_names
 from momlint.base.phrasing import listed
 from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
-from momlint.topology import Topology
+from momlint.model.topology import Topology
 
 T = TypeVar("T")
 

@@ -15,9 +15,9 @@ from momlint.analysers.stores.restarts import after_restart
 from momlint.analysers.stores.strength import survived_failures
 from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
-from momlint.source.stores import Cluster, Store
-from momlint.topology import Topology
-from momlint.topology.resolved import QueueSubscriber
+from momlint.model.facts.stores import Cluster, Store
+from momlint.model.topology import Topology
+from momlint.model.topology.resolved import QueueSubscriber
 
 #: Larger numbers of failures take long to check, and few teams require them.
 _MAX_FAILURES = 2

@@ -10,7 +10,7 @@ from momlint.base.escaping import printable
 from momlint.base.variable_scopes import MARK
 from momlint.cli import exits
 from momlint.cli.console import write
-from momlint.report.masking import mask
+from momlint.findings.masking import mask
 from momlint.run import config
 from momlint.run.config import DEFAULTS
 

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.findings import RENAMED_RULES
-from momlint.meaning import FindingRole, LinkEffect, Meaning
+from momlint.findings.meaning import FindingRole, LinkEffect, Meaning
+from momlint.findings.verdict import REQUIRED, Property
 from momlint.run import config
 from momlint.run.config import did_you_mean
-from momlint.verdict import REQUIRED, Property
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule

@@ -10,23 +10,23 @@ from momlint.base.columns import aligned
 from momlint.base.escaping import json_printable, printable
 from momlint.base.nouns import BROKER
 from momlint.base.phrasing import counted
-from momlint.census import CensusEntry, in_order
 from momlint.cli import exits
 from momlint.cli.console import complain, read_stdin, write
 from momlint.cli.information.inspected_resources import ManagedResources
 from momlint.cli.outputs import note_printer
-from momlint.flow.clients import ClientInfo, client_infos
-from momlint.flow.clusters import ClusterInfo, cluster_infos
-from momlint.flow.conditions import CheckedCondition, LinkConditions
-from momlint.inputs.opened import Opened
-from momlint.inputs.overview import BrokerInfo, InputInfo, LinkInfo, Overview, census_of, overviews
+from momlint.findings.census import CensusEntry, in_order
+from momlint.findings.masking import mask, mask_data
+from momlint.findings.verdict import Standing
+from momlint.readers.inputs.opened import Opened
+from momlint.readers.inputs.overview import BrokerInfo, InputInfo, LinkInfo, Overview, census_of, overviews
 from momlint.report.census import entry_object
-from momlint.report.masking import mask, mask_data
 from momlint.run import config
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.run.opening import open_units
-from momlint.verdict import Standing
+from momlint.tools.flow.clients import ClientInfo, client_infos
+from momlint.tools.flow.clusters import ClusterInfo, cluster_infos
+from momlint.tools.flow.conditions import CheckedCondition, LinkConditions
 
 VERSION = 1
 

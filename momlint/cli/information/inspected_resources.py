@@ -9,17 +9,17 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from momlint.base.nouns import BROKER, Noun
-from momlint.inputs.overview import LinkInfo, real_location
-from momlint.network.content import passage_of
-from momlint.network.declared import coverage_of, self_links
+from momlint.findings.verdict import Coverage, total_coverage
+from momlint.model.network.content import passage_of
+from momlint.model.network.declared import coverage_of, self_links
+from momlint.readers.inputs.overview import LinkInfo, real_location
 from momlint.report.link_coverage import OMISSIONS
-from momlint.verdict import Coverage, total_coverage
 
 if TYPE_CHECKING:
-    from momlint.inputs.opened import Opened
-    from momlint.network.model import Passage
+    from momlint.model.network.model import Passage
+    from momlint.model.topology import LoadedTopology
+    from momlint.readers.inputs.opened import Opened
     from momlint.source.node_names import NodeNames
-    from momlint.topology import LoadedTopology
 
 
 class ManagedResources:

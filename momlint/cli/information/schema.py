@@ -22,8 +22,8 @@ def schema_of(name: str) -> dict[str, Any]:
 
             return rule_schema()
         case "topology":
-            from momlint.products.registry import PRODUCTS
-            from momlint.topology import json_schema
+            from momlint.model.topology import json_schema
+            from momlint.readers.products.registry import PRODUCTS
 
             return json_schema(PRODUCTS)
     from momlint.report import schema

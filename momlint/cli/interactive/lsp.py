@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 def serve() -> int:
     """Run the language server and return its exit code. Raise `UsageError` if the ``lsp`` extra is missing."""
     try:
-        from momlint.lsp.server import serve as serve_editor
+        from momlint.tools.lsp.server import serve as serve_editor
     except ModuleNotFoundError as error:
         if error.name is None or error.name.partition(".")[0] not in ("pygls", "lsprotocol"):
             raise
@@ -26,6 +26,6 @@ def serve() -> int:
 
 def _options_for(file: str) -> Options:
     """Return the check options for a file. Use the graph engine unless the configuration selects another."""
-    from momlint.lsp.folder import with_graph
+    from momlint.tools.lsp.folder import with_graph
 
     return with_graph(options_of(Arguments([file], quiet=True)))

@@ -39,11 +39,11 @@ def studio(arguments: Arguments, port: int, *, opens: bool) -> int:
         raise UsageError(f"{path}: found no topology or broker configuration")
     file = files[0] if len(files) == 1 else os.path.normpath(path)
     try:
-        from momlint.studio.server import address, listen, new_token, serve
+        from momlint.tools.studio.server import address, listen, new_token, serve
     except ImportError as error:
         raise UsageError(f"the studio needs {error.name}; {install_advice('studio')}") from error
     from momlint.analysers.routed.recovery.quoting import yaml_name
-    from momlint.studio.session import StudioSession
+    from momlint.tools.studio.session import StudioSession
 
     name = os.path.basename(file).partition(".")[0]
     try:

@@ -14,13 +14,13 @@ from momlint.cli.console import Progress, complain, read_stdin, refuse_input, wr
 from momlint.cli.outputs import note_printer
 from momlint.cli.topologies import full_name, index_of
 from momlint.compat.part_names import current_part_name
-from momlint.inputs.discovery import discover
+from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.run.config import did_you_mean
 
 if TYPE_CHECKING:
-    from momlint.view.form import DrawnPath, Picture
+    from momlint.tools.view.form import DrawnPath, Picture
 
 
 class Drawing(NamedTuple):
@@ -43,9 +43,9 @@ def view(arguments: Arguments, drawing: Drawing | None) -> int:
     if discover.STDIN in files:
         files = [options.stdin_name if file == discover.STDIN else file for file in files]
         piped[options.stdin_name] = read_stdin(options.max_bytes)
-    from momlint.view.gathering import PageOptions, gather
-    from momlint.view.page import page, svg
-    from momlint.view.titles import title_of
+    from momlint.tools.view.gathering import PageOptions, gather
+    from momlint.tools.view.page import page, svg
+    from momlint.tools.view.titles import title_of
 
     wanted: tuple[tuple[str, str], ...] = ()
     if drawing is not None and drawing.source is not None and drawing.dest is not None:

@@ -6,14 +6,14 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.columns import aligned
-from momlint.report.json import span_object
+from momlint.findings import span_object
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
     from momlint.cli.queries.chains import Chain
-    from momlint.flow.message import BrokerDelivery
-    from momlint.flow.replay import ReplayedRoute
-    from momlint.flow.topology import SourceLine
+    from momlint.tools.flow.message import BrokerDelivery
+    from momlint.tools.flow.replay import ReplayedRoute
+    from momlint.tools.flow.topology import SourceLine
 
 #: Limits for text output: rows per table, and characters per source line.
 _MAX_ROWS, _MAX_TEXT = 200, 60

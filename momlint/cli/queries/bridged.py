@@ -40,16 +40,16 @@ from momlint.cli.queries.client_answers import (
 from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
 from momlint.cli.queries.replaying import requirement_report
-from momlint.flow.causes import DeliveryCause, Explanation, explain
-from momlint.flow.message import REASONS, BrokerDelivery, TracedHop, TracedMessage, TracedStop
-from momlint.flow.replay import serving_broker
-from momlint.flow.spread import Travelling, travelling
-from momlint.flow.topology import OpenedTopology
-from momlint.inputs.overview import located_gaps
+from momlint.model.facts.clients import Filters
+from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS
+from momlint.model.topology.takeover import ROLES
+from momlint.readers.inputs.overview import located_gaps
 from momlint.report.review import brokers_phrase, topics_phrase
-from momlint.source.clients import Filters
-from momlint.topology.syntaxes import SEPARATORS, WILDCARDS
-from momlint.topology.takeover import ROLES
+from momlint.tools.flow.causes import DeliveryCause, Explanation, explain
+from momlint.tools.flow.message import REASONS, BrokerDelivery, TracedHop, TracedMessage, TracedStop
+from momlint.tools.flow.replay import serving_broker
+from momlint.tools.flow.spread import Travelling, travelling
+from momlint.tools.flow.topology import OpenedTopology
 
 #: Text output lists at most this many stops with the same broker and reason.
 _MAX_ALIKE = 3

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from momlint.base.columns import aligned
 from momlint.base.phrasing import arrow
-from momlint.flow.conditions import CheckedCondition, Crossing, LinkConditions
-from momlint.flow.topology import OpenedTopology
-from momlint.verdict import Condition, Standing
+from momlint.findings.verdict import Condition, Standing
+from momlint.tools.flow.conditions import CheckedCondition, Crossing, LinkConditions
+from momlint.tools.flow.topology import OpenedTopology
 
 
 class Chain(NamedTuple):

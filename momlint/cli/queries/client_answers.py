@@ -16,15 +16,15 @@ from momlint.cli.queries.answers import BridgedAnswer, MessageReach, line_data, 
 from momlint.cli.queries.chains import Chain
 from momlint.cli.queries.query import FlowQuery
 from momlint.cli.queries.replaying import decided, destination_of, replayed, stop_among, stop_at_sender, stopped_by
-from momlint.flow.client_topics import ClientTopics
-from momlint.flow.clients import checked_conditions
-from momlint.flow.receivers import Reception, first_broken, receptions, topics_at_clients
-from momlint.flow.replay import Destination, ReplayedRoute
-from momlint.flow.spread import published_by
-from momlint.flow.topology import SourceLine
+from momlint.findings.verdict import Condition, Standing
+from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
 from momlint.report.review import topics_phrase
-from momlint.source.clients import ClientCondition, ClientHop, ClientName
-from momlint.verdict import Condition, Standing
+from momlint.tools.flow.client_topics import ClientTopics
+from momlint.tools.flow.clients import checked_conditions
+from momlint.tools.flow.receivers import Reception, first_broken, receptions, topics_at_clients
+from momlint.tools.flow.replay import Destination, ReplayedRoute
+from momlint.tools.flow.spread import published_by
+from momlint.tools.flow.topology import SourceLine
 
 #: The JSON keys of ``trace`` that describe where a message travels.
 _OF_COPIES = ("deliveries", "hops", "stops", "patterns")

@@ -12,14 +12,14 @@ from momlint.base.phrasing import arrow, joined
 from momlint.cli import exits
 from momlint.cli.queries.answers import line_data, shorten, table
 from momlint.cli.queries.query import FlowQuery
-from momlint.flow.topology import SourceLine
-from momlint.network.content import ANY_MESSAGE, ContentNetwork, Path, passage_of
-from momlint.network.locations import At
-from momlint.network.model import Cause, Ruling
-from momlint.network.network import Link
+from momlint.findings.verdict import Condition, Standing
+from momlint.model.network.content import ANY_MESSAGE, ContentNetwork, Path, passage_of
+from momlint.model.network.locations import At
+from momlint.model.network.model import Cause, Ruling
+from momlint.model.network.network import Link
 from momlint.report.value_changes import without_secrets
 from momlint.source.node_names import NodeNames
-from momlint.verdict import Condition, Standing
+from momlint.tools.flow.topology import SourceLine
 
 
 class _Step(NamedTuple):

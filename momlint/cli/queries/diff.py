@@ -17,23 +17,23 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, refuse_input, write
 from momlint.cli.queries.evaluating import evaluate
-from momlint.flow.evaluation import Evaluation
-from momlint.flow.fact_lines import FactLines
-from momlint.flow.fact_review import FactReview
-from momlint.flow.matching import RepositoryVersion, match
-from momlint.flow.review import related, review
-from momlint.flow.topology import OpenedTopology, topologies_of, unread_input
-from momlint.inputs.discovery.discover import STDIN
-from momlint.inputs.model import ReadTimeout
-from momlint.inputs.opened import Opened
-from momlint.network.facts import reading_all_grants
+from momlint.findings.change_records import AppliedEffect, ChangedLine, Comparison, Review
+from momlint.findings.verdict import State
+from momlint.model.network.facts import reading_all_grants
+from momlint.model.topology import Topology as ResolvedTopology
+from momlint.readers.inputs.discovery.discover import STDIN
+from momlint.readers.inputs.model import ReadTimeout
+from momlint.readers.inputs.opened import Opened
 from momlint.report import changes as routed_report
 from momlint.report import review as review_report
-from momlint.report.change_records import AppliedEffect, ChangedLine, Comparison, Review
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
-from momlint.topology import Topology as ResolvedTopology
-from momlint.verdict import State
+from momlint.tools.diff.fact_lines import FactLines
+from momlint.tools.diff.fact_review import FactReview
+from momlint.tools.diff.matching import RepositoryVersion, match
+from momlint.tools.diff.review import related, review
+from momlint.tools.flow.evaluation import Evaluation
+from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 
 class DiffArguments(NamedTuple):
@@ -137,7 +137,7 @@ def _with_effects(new: _Input, find: Callable[[], list[AppliedEffect]]) -> _Inpu
 
 def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
     """Open the paths in a Git revision and in the work tree. A path may be missing from one of them."""
-    from momlint.run.revision import copy_of
+    from momlint.comparison.revisions.revision import copy_of
 
     paths, reading = arguments.paths or [os.curdir], arguments.reading
     if STDIN in paths:

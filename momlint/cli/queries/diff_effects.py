@@ -10,16 +10,17 @@ from pathlib import Path
 
 from momlint.base.old_files import is_old, plain_name
 from momlint.cli import topologies
+from momlint.comparison.effects.check import ChangeEffects
+from momlint.comparison.revisions.base_copy import BaseCopy
+from momlint.comparison.revisions.edited_files import relative_name
+from momlint.comparison.revisions.revision import Revision
 from momlint.findings import Severity
-from momlint.inputs.model import Workspace, attempt
-from momlint.inputs.units import files_of
+from momlint.findings.change_records import AppliedEffect, ChangedLine
 from momlint.lint.results import FileResult, add_problem
-from momlint.report.change_records import AppliedEffect, ChangedLine
-from momlint.run.base_copy import BaseCopy
-from momlint.run.edited_files import relative_name
-from momlint.run.effects import ChangeEffects
+from momlint.readers.inputs.model import Workspace, attempt
+from momlint.readers.inputs.units import files_of
+from momlint.run.options import comparison_arguments_of
 from momlint.run.reading import ReadingOptions
-from momlint.run.revision import Revision
 
 
 def effects_between(old: str, new: str, old_files: Sequence[str], reading: ReadingOptions) -> list[AppliedEffect]:
@@ -53,8 +54,9 @@ def effects_since(
     run = topologies.run_of(paths, reading)
     with run.reading():
         units, workspace = run.units(), run.options.workspace()
-        base = BaseCopy(revision, run.arguments, workspace)
-        base.search(paths, (), run.arguments)
+        arguments = comparison_arguments_of(run.arguments)
+        base = BaseCopy(revision, arguments, workspace)
+        base.search(paths, (), arguments)
         used = (file for unit in units for file in files_of(unit, workspace))
         files = {*map(relative_name, (*old_files, *used, *base.kinds, *run.kinds))}
         with base.entered():

@@ -10,11 +10,11 @@ from momlint.base.clock import with_timer_paused
 from momlint.base.errors import UsageError
 from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
-from momlint.flow.causes import DeliveryCause
-from momlint.flow.message import REASONS, TracedMessage
-from momlint.flow.topology import SourceLine, topologies_of
 from momlint.lint.corrections import Corrector, EditedInput
 from momlint.lint.near_misses import Clues
+from momlint.tools.flow.causes import DeliveryCause
+from momlint.tools.flow.message import REASONS, TracedMessage
+from momlint.tools.flow.topology import SourceLine, topologies_of
 
 
 def smallest_edits(

@@ -12,8 +12,8 @@ from momlint.cli.console import complain
 from momlint.source.node_names import sought_noun
 
 if TYPE_CHECKING:
-    from momlint.flow.topology import OpenedTopology
-    from momlint.source.clients import ClientHop
+    from momlint.model.facts.clients import ClientHop
+    from momlint.tools.flow.topology import OpenedTopology
 
 #: Marks the name of a client, if a broker has the same name.
 _CLIENT = "client:"

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from momlint.flow.evaluation import Evaluation, evaluation_of
 from momlint.lint import Options, report_on
+from momlint.tools.flow.evaluation import Evaluation, evaluation_of
 
 if TYPE_CHECKING:
     from momlint.findings import Report
-    from momlint.flow.topology import OpenedTopology
+    from momlint.tools.flow.topology import OpenedTopology
 
 
 def evaluate(topologies: Iterable[OpenedTopology], options: Options) -> dict[OpenedTopology, Evaluation]:

@@ -14,12 +14,12 @@ from momlint.base.escaping import json_printable, printable
 from momlint.cli import topologies
 from momlint.cli.console import write
 from momlint.cli.queries.ends import broker_index, end_names, hops_called, id_of, origin_of
-from momlint.flow.topology import OpenedTopology, topologies_of, unread_input
-from momlint.report.masking import mask, mask_data
+from momlint.findings.masking import mask, mask_data
+from momlint.model.facts.clients import ClientHop
+from momlint.model.topology import Topology
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
-from momlint.source.clients import ClientHop
-from momlint.topology import Topology
+from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 _GAPS_SHOWN = 10
 

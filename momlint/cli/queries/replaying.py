@@ -1,7 +1,7 @@
 """Applies the results of ``check`` to an answer of ``trace`` or ``why``.
 
-Following a message shows its path. `momlint.flow.replay` then decides whether a client's link or a store stops it, and
-the verdict gives the state of each requirement on the route.
+Following a message shows its path. `momlint.tools.flow.replay` then decides whether a client's link or a store stops
+it, and the verdict gives the state of each requirement on the route.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from momlint.cli.queries.answers import BridgedAnswer, line_data, table
 from momlint.cli.queries.evaluating import evaluate
 from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
-from momlint.flow.receivers import Reception
-from momlint.flow.replay import Destination, Replay, ReplayedRoute
+from momlint.findings.verdict import State
 from momlint.lint.working_links import without_broken_links
-from momlint.verdict import State
+from momlint.tools.flow.receivers import Reception
+from momlint.tools.flow.replay import Destination, Replay, ReplayedRoute
 
 
 def replayed(query: FlowQuery, destinations: Sequence[Destination], topic: str | None) -> list[list[ReplayedRoute]]:

@@ -13,7 +13,7 @@ from momlint.cli import topologies
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.cli.queries.query import QueryArguments
-    from momlint.topology import Topology
+    from momlint.model.topology import Topology
 
 
 def failed_names(topology: Topology, arguments: QueryArguments) -> Sequence[str]:

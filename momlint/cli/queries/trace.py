@@ -13,7 +13,7 @@ from momlint.cli.queries.query import FlowQuery, QueryArguments
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.following import MessagePath
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.topology import LoadedTopology, Topology
+    from momlint.model.topology import LoadedTopology, Topology
 
 _ROW_SHOWN = 60
 #: A routing entry cut to fewer characters is unrecognisable, so it is omitted.
@@ -70,7 +70,7 @@ def trace(arguments: QueryArguments) -> int:
 
 def _subscribers(topology: Topology, topic: str) -> list[int]:
     """Return the brokers of a routed topology that subscribe to a topic, by its name or with a filter."""
-    from momlint.topology.covering import covers
+    from momlint.model.topology.covering import covers
 
     entries = (entry for entry in topology.topics if covers(entry.filter, topic, topology.syntax))
     return sorted({broker for entry in entries for broker in entry.subscribers})

@@ -13,16 +13,16 @@ from momlint.cli import exits, topologies
 from momlint.cli.queries.answers import table
 from momlint.cli.queries.chains import Chain, broken_conditions, chain_data, chain_lines, chains_of
 from momlint.cli.queries.query import FlowQuery, QueryArguments
-from momlint.flow.conditions import Crossing
+from momlint.model.topology.takeover import split_brokers
 from momlint.run import config
-from momlint.topology.takeover import split_brokers
+from momlint.tools.flow.conditions import Crossing
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.why.answers import DeliveryExplanation, Engine
     from momlint.analysers.routed.why.lines import ConfigLine
     from momlint.analysers.routed.why.question import WhyQuery
-    from momlint.topology import Topology
-    from momlint.topology.resolved import Link
+    from momlint.model.topology import Topology
+    from momlint.model.topology.resolved import Link
 
 _ROW_SHOWN = 80
 _ENGINES: tuple[Engine, ...] = ("auto", "graph", "smt")
@@ -89,8 +89,8 @@ class _Answer(NamedTuple):
 
 def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engine: Engine) -> _Answer:
     from momlint.analysers.routed.why.answers import answer, needed_by_budgets
+    from momlint.analysers.solving.limits import GaveUp
     from momlint.report.changes import describe_overruns, overrun_object
-    from momlint.solving.limits import GaveUp
 
     loaded = query.opened.loaded
     try:

@@ -11,13 +11,13 @@ from collections.abc import Iterator, Sequence
 from momlint.base.errors import UsageError
 from momlint.base.name_patterns import VARIABLE
 from momlint.cli.recovery.sections import PlanSections
+from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS, scenario_key
 from momlint.source import Document, MappingNode, read_source
 from momlint.source.comments import Comments
 from momlint.source.editing import put_section
 from momlint.source.nodes import MappingEntry, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable
 from momlint.source.regions import DocumentRegion
-from momlint.topology.spellings import WRITTEN_SCENARIO_PATHS, scenario_key
 
 
 def with_plan(data: bytes, document: Document, number: int, plan: PlanSections) -> bytes:

@@ -20,7 +20,7 @@ from momlint.base.writing import Rewrite, require_unchanged, rewrite_files
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, complain, refuse_input, write
 from momlint.cli.outputs import require_writable
-from momlint.inputs.discovery import discover
+from momlint.readers.inputs.discovery import discover
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.recovery.show import View
     from momlint.analysers.routed.recovery.write import Form
     from momlint.cli.recovery.sections import PlanSections
-    from momlint.topology import LoadedTopology, Topology
+    from momlint.model.topology import LoadedTopology, Topology
 
 #: The notations for a route's set of failure scenarios.
 FORMS = ("auto", "listed", "except")
@@ -212,9 +212,9 @@ def _content(file: str, most: int) -> bytes:
 def _write_into(loaded: LoadedTopology, data: bytes, sections: PlanSections) -> bytes:
     """Write a plan into a topology file that held `data`, and return its new content. `UsageError` changes nothing."""
     from momlint.cli.recovery.in_place import with_plan
+    from momlint.model.topology import load_source
+    from momlint.model.topology.spellings import SCENARIO_KEYS
     from momlint.source import read_source
-    from momlint.topology import load_source
-    from momlint.topology.spellings import SCENARIO_KEYS
 
     file = loaded.source.file
     elsewhere = [
@@ -324,8 +324,8 @@ def _plan_in_parallel(
 ) -> PlanSections:
     """Write the tables to a folder with Spark or worker processes, and return the section that refers to it."""
     from momlint.cli.recovery.sections import PlanSections
-    from momlint.workers.choose import RunnerOptions, choose
-    from momlint.workers.planning import plan_into
+    from momlint.run.workers.choose import RunnerOptions, choose
+    from momlint.run.workers.planning import plan_into
 
     output = arguments.output
     assert output is not None

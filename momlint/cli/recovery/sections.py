@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.routed.recovery.record import record_lines
 from momlint.analysers.routed.recovery.write import colour_entries, failures_yaml, recovery_yaml
-from momlint.topology.spellings import SCENARIO_KEYS
+from momlint.model.topology.spellings import SCENARIO_KEYS
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.recovery.colours import PlannedColour
     from momlint.analysers.routed.recovery.write import Form
-    from momlint.topology import LoadedTopology, Topology
+    from momlint.model.topology import LoadedTopology, Topology
 
 
 class PlanSections(NamedTuple):

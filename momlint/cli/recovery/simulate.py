@@ -16,10 +16,10 @@ from momlint.run.reading import ReadingOptions
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from momlint.analysers.simulation.designs import SimulatedDesign
+    from momlint.analysers.simulation.steps import Step
     from momlint.findings import Problem
     from momlint.report.options import Format
-    from momlint.simulation.designs import SimulatedDesign
-    from momlint.simulation.steps import Step
 
 FORMS = ("text", "json", "csv")
 MAX_RUNS = 100_000
@@ -83,8 +83,8 @@ def check_packages() -> None:
 
 def _scripted(arguments: Arguments, script: str) -> int:
     """Run a client script under each selected delivery policy, write the results and return the exit code."""
-    from momlint.simulation.designs import POLICIES, setting_of
-    from momlint.simulation.steps import ScriptNames, read_script
+    from momlint.analysers.simulation.designs import POLICIES, setting_of
+    from momlint.analysers.simulation.steps import ScriptNames, read_script
 
     loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section="sites")
     input_files = [*(source.file for source in loaded.sources), script]
@@ -101,7 +101,7 @@ def _scripted(arguments: Arguments, script: str) -> int:
     if problems:
         return _report(arguments, script, text, problems)
     _warn(setting, steps)
-    from momlint.workers.simulations import many_runs
+    from momlint.run.workers.simulations import many_runs
 
     with Progress() as progress:
         results = many_runs(
@@ -114,10 +114,10 @@ def _scripted(arguments: Arguments, script: str) -> int:
             spark=arguments.spark,
             say=progress,
         )
-    from momlint.simulation import reports
+    from momlint.analysers.simulation import reports
 
     if arguments.plot is not None:
-        from momlint.simulation.plots import plot_deliveries
+        from momlint.analysers.simulation.plots import plot_deliveries
 
         write(plot_deliveries(results), arguments.plot)
     if arguments.form == "json":
@@ -131,9 +131,9 @@ def _scripted(arguments: Arguments, script: str) -> int:
 
 def _failing(arguments: Arguments, script: str) -> int:
     """Run a failure script under each selected recovery protocol, write the results and return the exit code."""
-    from momlint.simulation.faults import read_faults
-    from momlint.simulation.overlays import topology_of
-    from momlint.simulation.recovering import PROTOCOLS
+    from momlint.analysers.simulation.faults import read_faults
+    from momlint.analysers.simulation.overlays import topology_of
+    from momlint.analysers.simulation.recovering import PROTOCOLS
 
     protocols = arguments.protocol.split(",") if arguments.protocol is not None else list(PROTOCOLS)
     for name in protocols:
@@ -157,8 +157,8 @@ def _failing(arguments: Arguments, script: str) -> int:
         complain("momlint: note: `takeover` is not simulated, so the clients of a failed broker stay there")
     # By default, run for twice the script's length so that recovery can finish.
     until = arguments.until or (2 * faults[-1].at if faults and faults[-1].at else 100.0)
-    from momlint.simulation import recovery_reports
-    from momlint.workers.simulations import many_recoveries
+    from momlint.analysers.simulation import recovery_reports
+    from momlint.run.workers.simulations import many_recoveries
 
     with Progress() as progress:
         results = many_recoveries(
@@ -173,7 +173,7 @@ def _failing(arguments: Arguments, script: str) -> int:
             say=progress,
         )
     if arguments.plot is not None:
-        from momlint.simulation.plots import plot_recovery
+        from momlint.analysers.simulation.plots import plot_recovery
 
         write(plot_recovery(results), arguments.plot)
     if arguments.form == "json":
@@ -201,9 +201,9 @@ def _text(file: str, reading: ReadingOptions) -> tuple[str, Sequence[Problem]]:
 
 def _report(arguments: Arguments, file: str, text: str, problems: Sequence[Problem]) -> int:
     """Report a script's errors in the format of ``momlint check``, and return the exit code."""
+    from momlint.analysers.simulation.lines import lines_of
     from momlint.lint import report_of_problems
     from momlint.report import render
-    from momlint.simulation.lines import lines_of
 
     report = report_of_problems(file, lines_of(text), problems)
     form: Format = "json" if arguments.form == "json" else "text"
@@ -217,7 +217,7 @@ def _report(arguments: Arguments, file: str, text: str, problems: Sequence[Probl
 
 def _warn(setting: SimulatedDesign, steps: Sequence[Step]) -> None:
     """Print a note if the script uses undeclared topics, which the proofs of ``momlint check`` do not cover."""
-    from momlint.simulation.steps import Publish, Subscribe
+    from momlint.analysers.simulation.steps import Publish, Subscribe
 
     declared = {client.name: client for client in setting.clients}
     undeclared: dict[str, None] = {}

@@ -8,8 +8,8 @@ from momlint.analysers.bridged.search.classes import Classes, TopicClass
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.analysers.bridged.solver.smt import decide
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from momlint.topology import Topology
+from momlint.model.topology import Topology
+from momlint.readers.inputs.opening import open_bytes
 
 
 def topology_of(text: str) -> Topology:

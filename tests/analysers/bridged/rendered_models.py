@@ -15,11 +15,11 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.specifications.encodings import render_smt2, render_smv
 from momlint.analysers.bridged.specifications.export import Export
 from momlint.analysers.bridged.specifications.paths import PathModel
+from momlint.analysers.solving.nusmv import run
 from momlint.cli import topologies
 from momlint.findings import Severity
 from momlint.lint import Options
 from momlint.run.reading import ReadingOptions
-from momlint.solving.nusmv import run
 from tests.analysers.bridged.brute import GENERATORS, SEPARATORS, random_filter
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.support.checking import lint_files

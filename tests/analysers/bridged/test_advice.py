@@ -16,7 +16,7 @@ from tests.support.budget import ALL
 from tests.support.checking import lint_files
 from tests.support.paths import TESTS
 
-CASES = TESTS / "products" / "cases"
+CASES = TESTS / "readers" / "products" / "cases"
 
 
 def helps(report: object, code: str) -> list[str]:

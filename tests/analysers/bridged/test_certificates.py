@@ -13,8 +13,8 @@ from momlint.analysers.bridged.certificate.proving import prove
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.digests import digest
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
 from momlint.lint import Options, lint_bytes
+from momlint.readers.inputs.opening import open_bytes
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.certifying import certify, edit_record
 from tests.support.budget import ALL

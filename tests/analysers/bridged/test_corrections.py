@@ -11,11 +11,11 @@ import pytest
 from bench.bench_estates import estate_text
 from momlint.base.spelling import distance, is_slip
 from momlint.findings import Finding
-from momlint.fixing.fixer import Fixer, FixResult
+from momlint.findings.baseline import of_findings
 from momlint.lint import Options
 from momlint.lint.corrections import Corrector
 from momlint.lint.near_misses import NearMiss
-from momlint.report.baseline import of_findings
+from momlint.tools.fixing.fixer import Fixer, FixResult
 from tests.analysers.bridged.planted import PRODUCTS, faults_in, plant
 from tests.support.budget import ALL
 from tests.support.checking import lint_files

@@ -12,7 +12,7 @@ import pytest
 
 import momlint
 from momlint.findings import Report, Severity
-from momlint.verdict import Status
+from momlint.findings.verdict import Status
 from tests.support.budget import examples
 
 RING = """\

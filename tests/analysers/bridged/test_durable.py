@@ -15,7 +15,7 @@ from momlint.analysers.bridged.solver import cross_check
 from momlint.analysers.bridged.storage import durability
 from momlint.analysers.ledger import Ledger
 from momlint.cli import main
-from momlint.source.durability import Durability, LinkDurability
+from momlint.model.facts.durability import Durability, LinkDurability
 from tests.analysers.bridged.engines import topology_of
 from tests.support.budget import examples
 from tests.support.verdicts import verdict_in

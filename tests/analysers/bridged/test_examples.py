@@ -14,8 +14,8 @@ from momlint.analysers.interface import Request
 from momlint.analysers.registry import analysers_of
 from momlint.base.access import Access
 from momlint.findings import Draft
-from momlint.inputs.opening import open_bytes
 from momlint.lint import Options, lint_bytes
+from momlint.readers.inputs.opening import open_bytes
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT
 

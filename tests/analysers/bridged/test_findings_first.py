@@ -5,8 +5,8 @@ import pytest
 from momlint.analysers.bridged import filters
 from momlint.analysers.bridged.deliveries import delivery, mistyped, repairs
 from momlint.base import clock
-from momlint.inputs.model import ReadTimeout
 from momlint.lint import corrections
+from momlint.readers.inputs.model import ReadTimeout
 from tests.lint.deployments import OPEN, TO_HUB, topology
 from tests.support.repositories import check, codes, run, write
 

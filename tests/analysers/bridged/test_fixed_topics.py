@@ -10,16 +10,16 @@ from pathlib import Path
 import pytest
 
 from momlint.analysers.bridged.model.form import relay_of
-from momlint.fixing.fixer import Fixer
-from momlint.flow.difference import Difference
-from momlint.flow.network import comparable_relays
 from momlint.lint import Options, lint_bytes
+from momlint.tools.diff.difference import Difference
+from momlint.tools.diff.network import comparable_relays
+from momlint.tools.fixing.fixer import Fixer
 from tests.analysers.bridged.brute import parsed, published, random_routes, random_topic
 from tests.analysers.bridged.engines import topology_of
-from tests.flow.traced import traced
 from tests.support.budget import ALL
 from tests.support.repositories import run
 from tests.support.timing import scaled
+from tests.tools.flow.traced import traced
 
 
 def topology(*links: str, syntax: str = "mqtt", more: str = "") -> str:

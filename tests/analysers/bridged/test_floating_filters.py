@@ -19,7 +19,7 @@ from momlint.analysers.bridged.loops.causes import duplicates_of
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.cli import main
-from momlint.network.topics import Covering, matches, normal
+from momlint.model.network.topics import Covering, matches, normal
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.duplicates import MAX_STATES, is_duplicated
 from tests.analysers.bridged.engines import topology_of

@@ -10,10 +10,10 @@ import pytest
 
 import momlint
 from momlint.findings import Position, Report, Span
-from momlint.source.stores import Cluster, ClusterMember
-from momlint.topology.resolution.resolve import Resolver
+from momlint.model.facts.stores import Cluster, ClusterMember
+from momlint.model.topology.resolution.resolve import Resolver
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.products.rabbitmq import clusters as rabbit
+from tests.readers.products.rabbitmq import clusters as rabbit
 from tests.support.repositories import check, mosquitto, run, verdict, write
 
 ORDERS = '"orders.>": {publishers: [%s], subscribers: [{broker: %s, queue: ORDERS}]%s}'

@@ -14,9 +14,9 @@ import yaml
 from momlint.analysers.bridged.fault_tolerance import survival
 from momlint.findings import Position, Span
 from momlint.lint import Options, lint_bytes
-from momlint.source.inlets import Inlet
-from momlint.source.stores import Cluster, ClusterMember, Store
-from momlint.topology.resolution.resolve import Resolver
+from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.stores import Cluster, ClusterMember, Store
+from momlint.model.topology.resolution.resolve import Resolver
 from tests.support.budget import ALL
 
 HERE = "t.yaml", Span(Position(0, 0), Position(0, 1))

@@ -8,7 +8,7 @@ import pytest
 
 import momlint
 from momlint.findings import Report
-from momlint.verdict import Status
+from momlint.findings.verdict import Status
 
 LISTENER = "listener 1883\nallow_anonymous true\n"
 TAKEOVER = "failures: {takeover: {hub: spare}, colours: {hub-down: [hub]}}\n"

@@ -31,9 +31,9 @@ from momlint.lint import Options
 from tests.analysers.bridged.brute import matches, published
 from tests.analysers.bridged.engines import topology_of
 from tests.analysers.bridged.estates import random_estate
+from tests.run.workers.reports import rendered
 from tests.support.budget import ALL
 from tests.support.checking import lint_files
-from tests.workers.reports import rendered
 
 pytestmark = pytest.mark.slow
 

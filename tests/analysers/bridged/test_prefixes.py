@@ -8,7 +8,7 @@ import pytest
 
 from momlint.analysers.bridged.matching.patterns import Language, beginning, whole
 from momlint.analysers.bridged.model.prefixes import prefix_of
-from momlint.topology.syntaxes import SEPARATORS, Syntax
+from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 
 WORDS = ("a", "bc", "", "+", "*", "#", ">", "?")
 

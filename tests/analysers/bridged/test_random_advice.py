@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.fixing.fixer import Fixer
+from momlint.tools.fixing.fixer import Fixer
 from tests.analysers.bridged.fleets import config_files, random_fleet, simulate
 from tests.analysers.bridged.following_advice import OPTIONS, check, follow_all
 from tests.support.budget import ALL

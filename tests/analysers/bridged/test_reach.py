@@ -19,7 +19,7 @@ from tests.support.budget import ALL
 from tests.support.checking import lint_files
 from tests.support.paths import TESTS
 
-CASES = TESTS / "products" / "cases"
+CASES = TESTS / "readers" / "products" / "cases"
 
 
 def missed(text: str) -> list[Finding]:

@@ -9,10 +9,10 @@ import pytest
 from momlint.analysers.bridged.solver import smt_specs
 from momlint.analysers.bridged.specifications import specs
 from momlint.analysers.bridged.specifications.encodings import render_smt2, render_smv
+from momlint.analysers.solving.nusmv import run
 from momlint.analysers.temporal.result import SpecTrue
 from momlint.analysers.temporal.system import SystemRun
 from momlint.lint import Options
-from momlint.solving.nusmv import run
 from tests.analysers.bridged.rendered_models import export_of, z3_answers
 from tests.analysers.bridged.specifications import checked, codes
 from tests.analysers.routed.engines.nusmv import nusmv

@@ -16,8 +16,8 @@ from momlint.analysers.clients.certificate.check import scripts
 from momlint.analysers.clients.deciding import decide
 from momlint.analysers.clients.queries import invariant_of
 from momlint.analysers.clients.states import ClientQuery, Compiled
+from momlint.analysers.solving.limits import SolverLimits
 from momlint.cli import main
-from momlint.solving.limits import SolverLimits
 from tests.analysers.clients.reading import form_of
 from tests.support.paths import CHECKOUT
 

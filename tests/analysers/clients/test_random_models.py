@@ -13,7 +13,7 @@ from momlint.analysers.clients.deciding import decide
 from momlint.analysers.clients.queries import invariant_of
 from momlint.analysers.clients.replay import ClientReplay
 from momlint.analysers.clients.states import ClientQuery
-from momlint.solving.limits import SolverLimits
+from momlint.analysers.solving.limits import SolverLimits
 from tests.analysers.clients.generator import model
 from tests.analysers.clients.oracle import Oracle, TooMany
 from tests.analysers.clients.reading import form_of

@@ -17,10 +17,10 @@ from momlint.analysers.clients.form import PubsubModel
 from momlint.analysers.clients.forward import search
 from momlint.analysers.clients.replay import ClientReplay
 from momlint.analysers.clients.states import ClientModelTooLarge, ClientQuery
+from momlint.analysers.solving.limits import GaveUp
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report.json import witness_object
-from momlint.solving.limits import GaveUp
 from tests.analysers.clients.oracle import Oracle
 from tests.analysers.clients.reading import form_of
 from tests.support.paths import CHECKOUT

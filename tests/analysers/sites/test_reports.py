@@ -8,7 +8,7 @@ import pytest
 
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report.json import render
-from tests.simulation.random_designs import drawn
+from tests.analysers.simulation.random_designs import drawn
 from tests.support.budget import ALL
 from tests.support.verdicts import without_engines
 

@@ -1,6 +1,7 @@
 """Tests on random designs that the two failover engines agree and that their counterexamples are valid.
 
-Each counterexample is replayed by the oracle in `tests.analysers.sites.takeovers` and by `momlint.simulation`.
+Each counterexample is replayed by the oracle in `tests.analysers.sites.takeovers` and by
+`momlint.analysers.simulation`.
 """
 
 from __future__ import annotations
@@ -11,10 +12,10 @@ from momlint.analysers.sites.explore import explore
 from momlint.analysers.sites.replay import replay
 from momlint.analysers.sites.smt import decide
 from momlint.analysers.sites.world import FAULTS
-from momlint.solving.limits import SolverLimits
+from momlint.analysers.solving.limits import SolverLimits
+from tests.analysers.simulation import trace_driver as chart
 from tests.analysers.sites.failover_worlds import world_of
 from tests.analysers.sites.takeovers import follow, is_wrong
-from tests.simulation import trace_driver as chart
 from tests.support.budget import ALL, examples
 
 #: The number of random designs and of tests that share them. A design takes about a second.

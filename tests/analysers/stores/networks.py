@@ -11,13 +11,13 @@ import yaml
 from momlint.analysers.bridged.analyser import BRIDGED
 from momlint.analysers.interface import Outcome, Request
 from momlint.findings import Draft, Position, Span
+from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.stores import Cluster, ClusterMember, Store, StoreSetting, majority
+from momlint.model.topology import LoadedTopology, load_source
+from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.resolved import Colour, Group, QueueSubscriber, Tolerate
+from momlint.model.topology.takeover import FailoverTargets
 from momlint.source import read_source
-from momlint.source.inlets import Inlet
-from momlint.source.stores import Cluster, ClusterMember, Store, StoreSetting, majority
-from momlint.topology import LoadedTopology, load_source
-from momlint.topology.membership import ClusterMembership
-from momlint.topology.resolved import Colour, Group, QueueSubscriber, Tolerate
-from momlint.topology.takeover import FailoverTargets
 
 _LINES = itertools.count(1)
 TOPIC = "orders"

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from functools import cache
 from itertools import chain, combinations, product
 
-from momlint.source.stores import Cluster, Store
-from momlint.topology.resolved import Tolerate
+from momlint.model.facts.stores import Cluster, Store
+from momlint.model.topology.resolved import Tolerate
 from tests.analysers.stores.networks import TOPIC, Network
 
 

@@ -11,7 +11,7 @@ from random import Random
 
 from momlint.analysers.stores.domain_query import DomainOutage
 from momlint.findings import Position, Span
-from momlint.source.stores import (
+from momlint.model.facts.stores import (
     AffinityRule,
     Cluster,
     ClusterMember,

@@ -10,7 +10,7 @@ import yaml
 
 import momlint
 from bench.bench_domains import RACK, write_cluster
-from tests.formats.kubernetes.placement.manifests import (
+from tests.readers.formats.kubernetes.placement.manifests import (
     HOST,
     NAME,
     OWN,

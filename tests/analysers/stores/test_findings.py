@@ -10,9 +10,9 @@ import pytest
 from momlint.analysers.bridged.storage import store_outages
 from momlint.analysers.bridged.storage.store_detours import StalledRouteSearch
 from momlint.analysers.stores.symmetry import choices
-from momlint.source.stores import StoreSetting
-from momlint.topology.resolved import Tolerate
-from momlint.workers.topics import CheckTrials
+from momlint.model.facts.stores import StoreSetting
+from momlint.model.topology.resolved import Tolerate
+from momlint.run.workers.topics import CheckTrials
 from tests.analysers.stores.networks import Network, cluster, location, store, topic
 
 ONE, TWO = Tolerate(brokers=1), Tolerate(brokers=2)

@@ -12,8 +12,8 @@ from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.bridged.certificate.stores import proved_stores
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.interface import Request
-from momlint.source.stores import majority
-from momlint.topology.resolved import Tolerate
+from momlint.model.facts.stores import majority
+from momlint.model.topology.resolved import Tolerate
 from tests.analysers.stores import oracle
 from tests.analysers.stores.networks import TOPIC, Network, cluster, random_network, store, topic
 from tests.support.budget import ALL

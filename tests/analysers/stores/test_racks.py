@@ -9,8 +9,8 @@ import pytest
 
 from momlint.analysers.bridged.certificate.stores import proved_stores
 from momlint.analysers.bridged.model.form import relay_of
-from momlint.source.stores import Racks, StoreSetting
-from momlint.topology.resolved import Tolerate
+from momlint.model.facts.stores import Racks, StoreSetting
+from momlint.model.topology.resolved import Tolerate
 from tests.analysers.bridged.certifying import edit_record
 from tests.analysers.stores import oracle
 from tests.analysers.stores.networks import TOPIC, Network, cluster, location, topic

@@ -11,17 +11,17 @@ from typing import NamedTuple
 
 from momlint.base.versions import parse_version
 from momlint.findings import Severity
-from momlint.formats.containers import Container
-from momlint.products.catalogues import catalogue_of
-from momlint.products.context import ReaderContext
-from momlint.products.nats.schema import keys_in
-from momlint.products.reading import read_config, read_container
+from momlint.readers.formats.containers import Container
+from momlint.readers.products.catalogues import catalogue_of
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.nats.schema import keys_in
+from momlint.readers.products.reading import read_config, read_container
 from momlint.source.decoding import decode
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 from tests.brokers.parsers import real
 from tests.brokers.parsers.editing import edited
-from tests.products.memory_files import MemoryFiles
+from tests.readers.products.memory_files import MemoryFiles
 
 #: The section of each block in ``working/nats.conf`` whose key is not the section's name.
 _NATS_SECTIONS = {

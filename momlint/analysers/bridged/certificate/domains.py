@@ -15,7 +15,7 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.required_stores import ClusterStore
 from momlint.analysers.stores.domain_query import DomainOutage
 from momlint.analysers.stores.domains import DomainResult, domain_outages, judge_store
-from momlint.topology.resolved import Topology
+from momlint.model.topology.resolved import Topology
 
 
 def proved_domains(relay: Relay, keys: Collection[str]) -> dict[str, dict[str, object]]:

@@ -16,8 +16,8 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.bridged.model.requirements import requirements_of
-from momlint.source.stores import Cluster, Store
-from momlint.topology.resolved import Tolerate, Topology
+from momlint.model.facts.stores import Cluster, Store
+from momlint.model.topology.resolved import Tolerate, Topology
 
 
 class _Name(NamedTuple):

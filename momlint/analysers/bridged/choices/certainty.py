@@ -25,7 +25,7 @@ from momlint.analysers.bridged.search.states import Group, Junction, Move, Path,
 from momlint.analysers.bridged.search.topic_class import Passed, TopicClass
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.source.choices import ChoiceCause
+from momlint.model.facts.choices import ChoiceCause
 
 State = TypeVar("State")
 

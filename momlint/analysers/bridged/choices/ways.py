@@ -21,7 +21,7 @@ from momlint.analysers.bridged.choices.dependence import Dependence
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.picks import Way
-from momlint.source.choices import AddressChoice
+from momlint.model.facts.choices import AddressChoice
 
 #: A check that needs more ways is undecided.
 MAX_WAYS = 256

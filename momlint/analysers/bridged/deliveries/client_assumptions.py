@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.analysers.bridged.model.client_names import ClientNames, Naming
-from momlint.source.client_options import NEEDED_OPTIONS
-from momlint.source.clients import ClientHop
-from momlint.topology.resolved import Topic, Topology
-from momlint.topology.resolved_clients import ClientEnd
-from momlint.verdict import Condition, RequiredClient, Standing
+from momlint.findings.verdict import Condition, RequiredClient, Standing
+from momlint.model.facts.client_options import NEEDED_OPTIONS
+from momlint.model.facts.clients import ClientHop
+from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.resolved_clients import ClientEnd
 
 #: What a cluster assumes of all publishers. The link of a client has its own options for that.
 _OF_PUBLISHERS = frozenset({"acks-all", "persistent-messages"})

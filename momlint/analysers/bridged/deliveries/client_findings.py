@@ -8,7 +8,7 @@ from dataclasses import replace
 from momlint.analysers.bridged.deliveries.stopped_clients import StoppedClient
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft
-from momlint.topology.resolved import Topic, Topology
+from momlint.model.topology.resolved import Topic, Topology
 
 #: The number of clients that a finding locates.
 _MAX_RELATED = 5

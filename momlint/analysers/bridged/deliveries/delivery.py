@@ -42,7 +42,7 @@ from momlint.analysers.bridged.search.graph import Spot
 from momlint.analysers.bridged.search.states import Path
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck
 from momlint.base.errors import ReplayError
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.topology.resolved_clients import ClientEnd
 
 #: The number of examples of each kind. Beyond it, `DeliveryVerdict.lost` grows only for routes without an example.
 MAX_EXAMPLES = 200

@@ -18,11 +18,11 @@ from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.base.phrasing import listed, phrase
 from momlint.base.regex import expression_in
 from momlint.findings import Affected, Draft, RelatedDraft
-from momlint.source.clients import ClientHop
-from momlint.source.stores import Cluster, Location
-from momlint.topology.resolved import Topic
-from momlint.topology.resolved_clients import ClientEnd
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.facts.clients import ClientHop
+from momlint.model.facts.stores import Cluster, Location
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.resolved_clients import ClientEnd
+from momlint.model.topology.validation.nearest import did_you_mean
 
 #: The characters of a Kafka topic, and the wildcards of a filter.
 _KAFKA_FILTER: Final = re.compile(r"[A-Za-z0-9._*?-]+")

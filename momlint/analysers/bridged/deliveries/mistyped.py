@@ -18,8 +18,8 @@ from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, tolerated
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft
-from momlint.topology.resolved import LinkFilter, Topic
-from momlint.topology.syntaxes import SEPARATORS, has_wildcards
+from momlint.model.topology.resolved import LinkFilter, Topic
+from momlint.model.topology.syntaxes import SEPARATORS, has_wildcards
 
 #: The limits on the searches for all respelt keys, and on the sum of the arcs that these searches read.
 _MAX_SEARCHES: Final = 200

@@ -20,7 +20,7 @@ from momlint.analysers.bridged.model.form import NO_LINK, Arc, ArcFilter, Need, 
 from momlint.base.clock import with_timer_paused
 from momlint.base.steps import add_steps
 from momlint.findings import Place
-from momlint.source.selectors import LinkSelector
+from momlint.model.facts.selectors import LinkSelector
 
 #: The search for one message stops after this many states.
 MAX_COPIES = 20_000

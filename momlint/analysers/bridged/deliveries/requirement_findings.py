@@ -30,10 +30,10 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.source.inlets import Inlet
-from momlint.source.stores import Location
-from momlint.topology.resolved_clients import ClientEnd
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.stores import Location
+from momlint.model.topology.resolved_clients import ClientEnd
+from momlint.model.topology.validation.nearest import did_you_mean
 
 #: Above this many brokers, the search for a cause takes no detour through an edge broker. Each may rename the topic.
 _MAX_DETOUR_BROKERS = 12

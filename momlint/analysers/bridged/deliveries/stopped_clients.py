@@ -14,8 +14,8 @@ from momlint.analysers.bridged.model.requirements import Requirement, unchanged
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.following import Followed
 from momlint.base.phrasing import phrase
-from momlint.topology.resolved import Topic
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.resolved_clients import ClientEnd
 
 
 class StoppedClient(NamedTuple):

@@ -14,7 +14,7 @@ from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import FailureUnit, failover_targets_of, movable_brokers
 from momlint.analysers.bridged.propagation.coverage import Deliveries
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from momlint.topology.takeover import ROLES
+from momlint.model.topology.takeover import ROLES
 
 
 class Faults(NamedTuple):

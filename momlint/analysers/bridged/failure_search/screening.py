@@ -30,9 +30,9 @@ from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import FailureUnit
 from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.solving.limits import GaveUp
+from momlint.analysers.solving.session import Every, No, SolverSession, Some
 from momlint.base.clock import with_timer_paused
-from momlint.solving.limits import GaveUp
-from momlint.solving.session import Every, No, SolverSession, Some
 
 #: From this many requirements with one outline, the solver is asked about only one of them.
 MANY_ALIKE = 8

@@ -10,8 +10,8 @@ from typing import NamedTuple
 from momlint.analysers.bridged.failure_search.smt_failures import NEVER, Condition, FailureModel, negated
 from momlint.analysers.bridged.model.end_nodes import EndToEnd
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
-from momlint.topology.resolved_clients import ClientEnd
-from momlint.topology.takeover import Role
+from momlint.model.topology.resolved_clients import ClientEnd
+from momlint.model.topology.takeover import Role
 
 
 class PlacedEnds(NamedTuple):

@@ -24,8 +24,8 @@ from typing import Final, NamedTuple, TypeAlias
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.picks import Way, preferred
 from momlint.analysers.bridged.model.scenarios import FailureUnit, elements, failover_targets_of, may_fail
-from momlint.topology.resolved import Link, Tolerate
-from momlint.topology.takeover import Role
+from momlint.model.topology.resolved import Link, Tolerate
+from momlint.model.topology.takeover import Role
 
 Condition: TypeAlias = str
 ALWAYS: Final = "true"

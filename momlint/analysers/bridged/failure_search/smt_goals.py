@@ -31,7 +31,7 @@ from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.bridged.search.following import Followed, Follower
 from momlint.analysers.bridged.search.known_prefixes import certain_steps, covers
 from momlint.analysers.bridged.solver.smt_flow import Nodes, Place
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.topology.resolved_clients import ClientEnd
 
 _UNCHANGED = Rewritten()
 #: Pairs of a rule code and the key of an entry of ``topics`` that violates it.

@@ -18,9 +18,9 @@ from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condit
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, may_fail
 from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.bridged.solver.smt_flow import Nodes
+from momlint.analysers.solving.session import Every, Formula, No, SolverModel, SolverSession, Some
 from momlint.base.rendering import template
-from momlint.solving.session import Every, Formula, No, SolverModel, SolverSession, Some
-from momlint.topology.tolerated import ToleratedCase
+from momlint.model.topology.tolerated import ToleratedCase
 
 #: The most nodes of one graph that the query keeps off the cycles of a path, and the candidates tried for each.
 _MAX_FEEDBACK, _MAX_CANDIDATES = 8, 128

@@ -26,10 +26,10 @@ from momlint.analysers.bridged.failure_search.smt_tolerance import FailureSearch
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tolerance_of, tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.solving.limits import GaveUp
+from momlint.analysers.solving.session import Every, Formula, No, Some
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.solving.limits import GaveUp
-from momlint.solving.session import Every, Formula, No, Some
 
 #: By default, both engines check each failure if there are at most this many.
 FEW_FAILURES = 12

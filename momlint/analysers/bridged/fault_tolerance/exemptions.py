@@ -24,7 +24,7 @@ from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.cut_scenarios import CutRoutes
 from momlint.analysers.tolerance import FailureCounter
 from momlint.findings import Draft, RelatedDraft
-from momlint.verdict import ExemptionReason, ExemptRoute
+from momlint.findings.verdict import ExemptionReason, ExemptRoute
 
 
 class RequiredRoutes(NamedTuple):
@@ -46,7 +46,7 @@ class RequiredRoutes(NamedTuple):
 
     @property
     def size(self) -> int:
-        """Count the routes, as `momlint.topology.resolved.Topic.routes` does."""
+        """Count the routes, as `momlint.model.topology.resolved.Topic.routes` does."""
         return self.publishers.bit_count() * len(self.subscribers) - sum(map(self.omits_local, self.subscribers))
 
     def omits_local(self, subscriber: Subscriber) -> bool:

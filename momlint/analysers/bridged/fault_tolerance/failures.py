@@ -44,8 +44,8 @@ from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft
-from momlint.topology.resolved import Tolerate
-from momlint.topology.tolerated import describe_cases
+from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import describe_cases
 
 #: The most tolerated failures in one job. A finding can make the later ones needless.
 _MAX_PREVIEWS = 128

@@ -24,7 +24,7 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Witness
-from momlint.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate
 
 #: The maximum number of failure scenarios to enumerate.
 MAX_FAILURES = 500

@@ -45,7 +45,7 @@ from momlint.analysers.cut_scenarios import cut_colour
 from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance
 from momlint.analysers.ledger import Ledger
 from momlint.findings import Affected, Draft, Place
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.topology.resolved_clients import ClientEnd
 
 Key = TypeVar("Key")
 #: A topology whose `Outcomes.size` exceeds this is pruned for each scenario.

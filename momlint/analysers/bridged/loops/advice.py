@@ -26,7 +26,7 @@ from momlint.base.phrasing import counted, joined, reason_of
 from momlint.findings import Draft, Problem, RelatedDraft, Repair, Severity
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 #: The search budget of a topology in message states: a fixed part, and a multiple of the states of its analysis.
 _BASE_BUDGET, _BUDGET_FACTOR = 120_000, 8

@@ -14,7 +14,7 @@ from momlint.base.phrasing import listed
 from momlint.findings import RepairEdit
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
+    from momlint.model.topology.load import LoadedTopology
 
 #: An arc and the index of one of its filter entries.
 Filter: TypeAlias = tuple[int, int]

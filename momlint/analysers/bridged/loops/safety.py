@@ -19,7 +19,7 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import ClassOutcome, Copy, Guards, compute_outcome, sends
-from momlint.source.link_traits import QUEUES, STANDBY
+from momlint.model.facts.link_traits import QUEUES, STANDBY
 
 #: A broker, and the name of the topic at that broker.
 Delivery: TypeAlias = tuple[int, Rewritten]

@@ -11,7 +11,7 @@ from typing import Final
 
 from momlint.analysers.bridged.matching.automata import Item, Pattern, Tokens, exactly
 from momlint.base.regex import ALPHABET, PRINTABLE, expression_in
-from momlint.topology.syntaxes import SEPARATORS, Syntax
+from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 
 #: Among character tokens, this stands for a separator character that is part of a level, like the slash in AMQP's
 #: ``a/b.c`` in an MQTT topology.

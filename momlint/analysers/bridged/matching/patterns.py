@@ -18,7 +18,7 @@ from momlint.analysers.bridged.matching.language import (
     Language,
 )
 from momlint.base.regex import ALPHABET
-from momlint.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax
+from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax
 
 #: The maximum number of automaton states searched for one topic set.
 MAX_STATES = 50_000

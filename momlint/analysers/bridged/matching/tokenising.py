@@ -6,8 +6,8 @@ character is a token instead. The `language.Language` is then called *glued*.
 
 from __future__ import annotations
 
-from momlint.topology.resolved import LinkFilter, Topology
-from momlint.topology.syntaxes import SEPARATORS, Syntax, has_wildcards
+from momlint.model.topology.resolved import LinkFilter, Topology
+from momlint.model.topology.syntaxes import SEPARATORS, Syntax, has_wildcards
 
 
 def is_glued(topology: Topology) -> bool:

@@ -15,12 +15,12 @@ from momlint.analysers.bridged.model.client_names import ClientNames, NameUse, N
 from momlint.analysers.bridged.model.client_rights import obstacles
 from momlint.analysers.bridged.model.form import Relay
 from momlint.base.phrasing import phrase
-from momlint.source.choices import Choice
-from momlint.source.clients import ClientCondition, ClientHop, Filters
-from momlint.source.durability import KEPT, Durability
-from momlint.source.stores import Location
-from momlint.topology.resolved import Topic
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.facts.choices import Choice
+from momlint.model.facts.clients import ClientCondition, ClientHop, Filters
+from momlint.model.facts.durability import KEPT, Durability
+from momlint.model.facts.stores import Location
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.resolved_clients import ClientEnd
 
 
 class LinkFault(NamedTuple):

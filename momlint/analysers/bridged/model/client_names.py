@@ -16,10 +16,10 @@ from momlint.analysers.bridged.matching.patterns import Constrained, Constraint,
 from momlint.analysers.bridged.matching.tokenising import unshared
 from momlint.analysers.bridged.model.form import Relay
 from momlint.base.spelling import is_slip
-from momlint.source.clients import ClientName, NameKind
-from momlint.topology.resolved import Topic
-from momlint.topology.resolved_clients import ClientEnd
-from momlint.topology.syntaxes import has_wildcards
+from momlint.model.facts.clients import ClientName, NameKind
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.resolved_clients import ClientEnd
+from momlint.model.topology.syntaxes import has_wildcards
 
 
 class Naming(Enum):

@@ -17,8 +17,8 @@ from momlint.analysers.bridged.matching.patterns import (
     whole,
 )
 from momlint.analysers.bridged.model.prefixes import PrefixIndex
-from momlint.source.clients import ClientCondition, ClientHop, Direction, Filters
-from momlint.verdict import Condition, Standing
+from momlint.findings.verdict import Condition, Standing
+from momlint.model.facts.clients import ClientCondition, ClientHop, Direction, Filters
 
 
 def permitted_sets(language: Language, filters: Filters) -> list[Constrained]:

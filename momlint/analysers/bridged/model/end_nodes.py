@@ -16,9 +16,9 @@ from momlint.analysers.bridged.model.client_links import ClientLink, ClientLinks
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Guarded, Relay
 from momlint.analysers.bridged.model.prefixes import overlap, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.source.clients import Filters
-from momlint.topology.resolved import Broker, Link, Topic
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.facts.clients import Filters
+from momlint.model.topology.resolved import Broker, Link, Topic
+from momlint.model.topology.resolved_clients import ClientEnd
 
 _FORWARDS_NOTHING: Final = Guarded("none", passes_on=False)
 

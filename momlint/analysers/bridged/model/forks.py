@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from momlint.source.choices import Choice
+from momlint.model.facts.choices import Choice
 
 
 class Fork(NamedTuple):

@@ -20,9 +20,9 @@ from momlint.analysers.bridged.matching.patterns import Language, Pattern, Token
 from momlint.analysers.bridged.matching.tokenising import ends_within, has_dollar_topics, is_glued, new_name, unshared
 from momlint.analysers.bridged.model.forks import Forks
 from momlint.findings import Place
-from momlint.source.choices import Choice
-from momlint.topology.membership import ClusterMembership
-from momlint.topology.resolved import Broker, Guard, Link, LinkFilter, Topic, Topology
+from momlint.model.facts.choices import Choice
+from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.resolved import Broker, Guard, Link, LinkFilter, Topic, Topology
 
 _NO_GUARD: Final = Guard()
 

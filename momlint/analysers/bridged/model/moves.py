@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from momlint.topology.takeover import ROLES, Role
+from momlint.model.topology.takeover import ROLES, Role
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,8 +13,8 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.findings import RelatedDraft
-from momlint.source.choices import AddressChoice
-from momlint.topology.resolved import Link, Topology
+from momlint.model.facts.choices import AddressChoice
+from momlint.model.topology.resolved import Link, Topology
 
 #: The position of the picked broker in `AddressChoice.brokers`, by the name of the choice.
 Way: TypeAlias = Mapping[str, int]

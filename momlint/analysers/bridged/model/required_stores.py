@@ -15,9 +15,9 @@ from momlint.analysers.bridged.matching.patterns import Constraint, TopicSets, w
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.topic_stores import TopicStores, has_topic_stores
-from momlint.source.stores import Cluster, Store, StoreSetting
-from momlint.topology.resolved import QueueSubscriber, Topic
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.facts.stores import Cluster, Store, StoreSetting
+from momlint.model.topology.resolved import QueueSubscriber, Topic
+from momlint.model.topology.resolved_clients import ClientEnd
 
 
 class ClusterStore(NamedTuple):

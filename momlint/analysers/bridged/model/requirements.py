@@ -14,9 +14,9 @@ from momlint.analysers.bridged.matching.patterns import Pattern, Tokens
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.moves import Moves
 from momlint.findings import Place
-from momlint.topology.forbidden import ForbiddenBrokers
-from momlint.topology.resolved import QueueSubscriber, Topic
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.topology.forbidden import ForbiddenBrokers
+from momlint.model.topology.resolved import QueueSubscriber, Topic
+from momlint.model.topology.resolved_clients import ClientEnd
 
 
 class Subscriber(NamedTuple):

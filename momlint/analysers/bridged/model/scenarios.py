@@ -19,9 +19,9 @@ from momlint.analysers.tolerance import FailureCounter
 from momlint.base.components import connected
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
-from momlint.topology.resolved import Colour, Link, Tolerate
-from momlint.topology.takeover import ROLES, Role, split_brokers, targets_of
-from momlint.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.resolved import Colour, Link, Tolerate
+from momlint.model.topology.takeover import ROLES, Role, split_brokers, targets_of
+from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 
 _KINDS = "connection", "broker", "group"
 

@@ -15,7 +15,7 @@ from momlint.analysers.bridged.matching.patterns import (
     exactly,
     whole,
 )
-from momlint.source.stores import Cluster, Store
+from momlint.model.facts.stores import Cluster, Store
 
 
 def has_topic_stores(cluster: Cluster) -> bool:

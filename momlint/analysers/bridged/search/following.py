@@ -20,7 +20,7 @@ from momlint.analysers.bridged.search.arrivals import Arrivals, bit_set
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import Spot
 from momlint.analysers.bridged.search.scope import FilterIndex
-from momlint.topology.resolved_clients import ClientEnd
+from momlint.model.topology.resolved_clients import ClientEnd
 
 #: This many publishers are all followed, without asking which of them forward a class.
 _FEW = 8

@@ -30,19 +30,19 @@ from momlint.analysers.bridged.solver.smt_flow import (
     unroll,
     unroll_hops,
 )
+from momlint.analysers.solving.choose import open_session
+from momlint.analysers.solving.limits import GaveUp, SolverLimits
+from momlint.analysers.solving.session import SolverSession, Some
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.solving.choose import open_session
-from momlint.solving.limits import GaveUp, SolverLimits
-from momlint.solving.session import SolverSession, Some
-from momlint.verdict import Credit, Property, SolverCheck, add_credit, add_credits
+from momlint.findings.verdict import Credit, Property, SolverCheck, add_credit, add_credits
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.solver.smt_specs import SpecQuery
     from momlint.analysers.interface import EngineChoice
     from momlint.analysers.temporal.formula import Formula
-    from momlint.source.durability import Durability
+    from momlint.model.facts.durability import Durability
 
 #: With ``--engine smt``, the solver also enumerates the paths of a class that has at most this many copies.
 _MAX_ENUMERATED = 24

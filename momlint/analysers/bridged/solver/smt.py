@@ -16,17 +16,17 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
+from momlint.analysers.solving.choose import open_session
+from momlint.analysers.solving.limits import GaveUp, SolverLimits
+from momlint.analysers.solving.session import Every, No
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
-from momlint.solving.choose import open_session
-from momlint.solving.limits import GaveUp, SolverLimits
-from momlint.solving.session import Every, No
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from momlint.solving.session import SolverModel, SolverSession
+    from momlint.analysers.solving.session import SolverModel, SolverSession
 
 #: z3 resource units for one class.
 RLIMIT = 300_000_000

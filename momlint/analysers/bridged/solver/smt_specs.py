@@ -15,6 +15,7 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.bridged.search.topic_class import Rewritten, TopicClass
 from momlint.analysers.bridged.solver.smt_flow import Nodes, unroll_hops
+from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.formula import (
     TRUE,
     BooleanOperation,
@@ -26,7 +27,6 @@ from momlint.analysers.temporal.formula import (
 )
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
-from momlint.solving.limits import GaveUp
 
 #: The maximum number of transitions of one query, and of the valuations of its subformulas.
 _MAX_TRANSITIONS, _MAX_VALUATIONS = 200_000, 5_000

@@ -28,8 +28,8 @@ from momlint.analysers.temporal.formula import Atom, BrokerUp, TruthValue, Varia
 from momlint.analysers.temporal.smv_constants import Constants, comment, constants
 from momlint.analysers.temporal.smv_writer import FormulaWriter
 from momlint.base.rendering import template
-from momlint.report.masking import mask
-from momlint.source.choices import Choice
+from momlint.findings.masking import mask
+from momlint.model.facts.choices import Choice
 
 #: The identifiers of ``relay.smv.j2``. A broker or colour with such a name gets another constant.
 _IDENTIFIERS = re.compile(

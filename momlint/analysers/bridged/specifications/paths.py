@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.temporal.system import Truth
-    from momlint.topology.resolved import Spec, Topology
+    from momlint.model.topology.resolved import Spec, Topology
 
 #: The maximum number of transitions of one message, and of topic sets that the filters of one formula distinguish.
 MAX_TRANSITIONS, MAX_TOPIC_SETS = 2_000_000, 10_000

@@ -15,6 +15,7 @@ from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.solver.smt_flow import unroll
 from momlint.analysers.bridged.specifications.paths import CopyStates, PathModel, SpecMessage
 from momlint.analysers.bridged.specifications.spec_choices import resolved
+from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.ctl import refute_ctl
 from momlint.analysers.temporal.formula import BooleanOperation, Formula, Not, TemporalOperation, operators
 from momlint.analysers.temporal.ltl import TooManyStates, refute_ltl
@@ -24,11 +25,10 @@ from momlint.analysers.temporal.system import SystemRun, shortened
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Witness
-from momlint.solving.limits import GaveUp
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.solver.cross_check import CrossCheck
-    from momlint.topology.resolved import Spec
+    from momlint.model.topology.resolved import Spec
 
 #: The operators that another link can only make true, and those that it can only make false.
 _EVENTUALLY, _ALWAYS = frozenset({"EF", "EU", "F", "U"}), frozenset({"AG", "G"})
@@ -107,7 +107,7 @@ def confirm(
     """Repeat one of `PathModel.formulas` with NuSMV. Raises `TooLarge`, or `ReplayError` if the results differ."""
     from momlint.analysers.bridged.specifications.encodings import render_smv
     from momlint.analysers.bridged.specifications.export import Export
-    from momlint.solving import nusmv
+    from momlint.analysers.solving import nusmv
 
     text = render_smv(Export(model, built_in=False), [number])
     try:

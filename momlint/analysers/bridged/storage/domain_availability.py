@@ -9,8 +9,8 @@ from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Qu
 from momlint.analysers.stores.domain_query import DomainOutage, DomainQuery, pinned_domains
 from momlint.analysers.stores.domains import DomainResult, any_member, domains_for, judge_store, layout_for
 from momlint.base.phrasing import phrase
-from momlint.source.stores import DomainKind
-from momlint.topology.resolved import Topology
+from momlint.model.facts.stores import DomainKind
+from momlint.model.topology.resolved import Topology
 
 #: The solver confirms a proof for this many more domains than the rules need. The search covers every number.
 _SPARE_DOMAINS = 2

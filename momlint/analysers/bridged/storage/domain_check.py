@@ -21,7 +21,7 @@ from momlint.analysers.ledger import Ledger
 from momlint.analysers.stores.domains import OUTSIDE_KUBERNETES, domain_outages
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
-from momlint.topology.resolved import Topic
+from momlint.model.topology.resolved import Topic
 
 #: A store, and the requirements that need it.
 NeededStore: TypeAlias = tuple[ClusterStore, Collection[Topic]]

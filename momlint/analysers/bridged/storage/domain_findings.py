@@ -20,8 +20,8 @@ from momlint.analysers.stores.domains import DomainFailure, DomainResult
 from momlint.analysers.stores.remedies import HolderCounts, remedy_for
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.source.stores import Location, Store
-from momlint.topology.resolved import Topic
+from momlint.model.facts.stores import Location, Store
+from momlint.model.topology.resolved import Topic
 
 #: After this many findings, the remaining stores of a cluster that lack copies share one.
 MAX_FINDINGS = 200

@@ -34,8 +34,8 @@ from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossChec
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
-from momlint.source.durability import KEPT, BacklogFailover, Durability, LinkDurability, worst
-from momlint.topology.resolved import Link
+from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, LinkDurability, worst
+from momlint.model.topology.resolved import Link
 
 #: The check reports at most this many settings that lose messages, and as many that may.
 MAX_FINDINGS = 200

@@ -29,7 +29,7 @@ from momlint.analysers.bridged.storage.durability import (
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, RelatedDraft
-from momlint.source.durability import KEPT, BacklogFailover, LinkDurability
+from momlint.model.facts.durability import KEPT, BacklogFailover, LinkDurability
 
 
 class _Move(NamedTuple):

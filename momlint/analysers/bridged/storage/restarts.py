@@ -23,9 +23,9 @@ from momlint.analysers.ledger import Ledger
 from momlint.analysers.stores.restarts import CAVEATS, after_restart, restart_assumptions
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.source.durability import KEPT, Durability, LinkDurability, worst
+from momlint.model.facts.durability import KEPT, Durability, LinkDurability, worst
+from momlint.model.facts.stores import Cluster, Store
 from momlint.source.node_names import worded_as
-from momlint.source.stores import Cluster, Store
 
 #: The number of further settings that a note locates.
 _MAX_RELATED = 5

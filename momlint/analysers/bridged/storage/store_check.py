@@ -22,7 +22,7 @@ from momlint.analysers.bridged.storage.store_outages import Situation, StoreAvai
 from momlint.analysers.bridged.storage.store_trials import Stoppers, trials_of
 from momlint.analysers.ledger import Ledger
 from momlint.findings import Draft
-from momlint.topology.resolved import Topic
+from momlint.model.topology.resolved import Topic
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.storage.domain_check import DomainCheck

@@ -31,7 +31,7 @@ from momlint.analysers.ledger import Ledger
 from momlint.analysers.stores.outages import MemberFailure
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
-from momlint.source.stores import Location
+from momlint.model.facts.stores import Location
 
 #: The search blames at most this many settings. The ledger still gets every requirement that fails.
 MAX_BLAMED = 100

@@ -16,8 +16,8 @@ from momlint.analysers.stores.outages import MemberFailure
 from momlint.analysers.stores.remedies import HolderCounts, Remedy, remedy_for
 from momlint.base.phrasing import counted, joined, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.source.stores import Cluster, Location, Store
-from momlint.topology.resolved import Colour, Topic
+from momlint.model.facts.stores import Cluster, Location, Store
+from momlint.model.topology.resolved import Colour, Topic
 
 #: The number of requirements that a finding locates.
 MAX_RELATED = 5

@@ -29,9 +29,9 @@ from momlint.analysers.stores.outages import (
 from momlint.analysers.stores.remedies import HolderCounts
 from momlint.analysers.stores.shapes import StoreQuery, shape_of
 from momlint.base.phrasing import phrase
-from momlint.topology.resolution.racks import racks_like
-from momlint.topology.resolved import Colour, Tolerate, Topology
-from momlint.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.resolution.racks import racks_like
+from momlint.model.topology.resolved import Colour, Tolerate, Topology
+from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 
 
 class Situation(NamedTuple):

@@ -26,8 +26,8 @@ from momlint.analysers.stores.outages import Outage, exactly
 from momlint.analysers.stores.remedies import HolderCounts
 from momlint.analysers.stores.symmetry import alike, choices
 from momlint.base.search import reachable
-from momlint.source.stores import Cluster
-from momlint.topology.resolved import Tolerate
+from momlint.model.facts.stores import Cluster
+from momlint.model.topology.resolved import Tolerate
 
 
 class Stopper(NamedTuple):

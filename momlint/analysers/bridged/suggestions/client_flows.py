@@ -18,11 +18,11 @@ from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.search.following import Follower
 from momlint.analysers.bridged.suggestions.current_flows import SuggestedFlow, arrival_filter, requirement_of
 from momlint.analysers.bridged.suggestions.directions import DEFAULT_EXCHANGE, direction_of
-from momlint.network.protocols import translated
-from momlint.source.clients import ClientHop, ClientName, Direction
-from momlint.topology.resolved import Topology
-from momlint.topology.syntaxes import SEPARATORS
-from momlint.verdict import Standing
+from momlint.findings.verdict import Standing
+from momlint.model.facts.clients import ClientHop, ClientName, Direction
+from momlint.model.network.protocols import translated
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.syntaxes import SEPARATORS
 
 
 class FlowEnd(NamedTuple):

@@ -26,9 +26,9 @@ from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed, Follower
 from momlint.analysers.bridged.suggestions.exclusions import without_excluded
 from momlint.base.regex import expression_in
-from momlint.network.protocols import translated
-from momlint.topology.resolved import Topic, Topology
-from momlint.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax, has_wildcards, misplaced_wildcard
+from momlint.model.network.protocols import translated
+from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax, has_wildcards, misplaced_wildcard
 
 #: The wildcards for one level and for any number of levels.
 _ONE_LEVEL: Mapping[Syntax, str] = {"mqtt": "+", "amqp": "*", "nats": "*", "jms": "*", "kafka": "*"}

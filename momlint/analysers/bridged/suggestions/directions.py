@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from momlint.source.clients import ClientHop, ClientName, Direction
-from momlint.topology.syntaxes import has_wildcards
+from momlint.model.facts.clients import ClientHop, ClientName, Direction
+from momlint.model.topology.syntaxes import has_wildcards
 
 #: In AMQP 0-9-1, every queue is bound to this exchange, so no edit can break that binding.
 DEFAULT_EXCHANGE = "amq.default."

@@ -23,11 +23,11 @@ from numpy.typing import NDArray
 
 from momlint.analysers.clients.certificate.script import InvariantScript, render
 from momlint.analysers.clients.states import NONE, Compiled, Ints
-from momlint.solving.choose import open_session
+from momlint.analysers.solving.choose import open_session
 
 if TYPE_CHECKING:
     from momlint.analysers.clients.certificate.invariant import Invariant
-    from momlint.solving.limits import SolverLimits
+    from momlint.analysers.solving.limits import SolverLimits
 
 Bits: TypeAlias = NDArray[np.bool_]
 

@@ -14,7 +14,7 @@ from momlint.analysers.clients.states import ClientModelTooLarge, ClientQuery
 
 if TYPE_CHECKING:
     from momlint.analysers.clients.form import ClientProperty, PubsubModel
-    from momlint.solving.limits import SolverLimits
+    from momlint.analysers.solving.limits import SolverLimits
 
 
 class InvalidClientProof(Exception):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.clients.form import ClientConstant
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, RelatedDraft
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.topology.validation.nearest import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.analysers.clients.form import PubsubRole

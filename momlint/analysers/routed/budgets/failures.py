@@ -19,10 +19,10 @@ from momlint.analysers.routed.budgets.longest import Towards
 from momlint.analysers.routed.budgets.model import BudgetModel, Failed
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
-from momlint.topology.takeover import server_of
+from momlint.model.topology.takeover import server_of
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Tolerate, Topic
+    from momlint.model.topology.resolved import Tolerate, Topic
 
 #: The sorted elements that fail together.
 Failure: TypeAlias = tuple[int, ...]

@@ -15,11 +15,11 @@ from heapq import heappop, heappush
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from momlint.base.decimals import decimal_of
-from momlint.topology.takeover import Role, targets_of
+from momlint.model.topology.takeover import Role, targets_of
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 Measure: TypeAlias = Literal["latency", "hops"]
 MEASURES: tuple[Measure, ...] = ("latency", "hops")

@@ -18,10 +18,10 @@ from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.budgets.model import stubs_of
-from momlint.topology.takeover import ROLES
+from momlint.model.topology.takeover import ROLES
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Topic, Topology
+    from momlint.model.topology.resolved import Topic, Topology
 
 
 @dataclass(slots=True)

@@ -26,7 +26,7 @@ from momlint.analysers.routed.certificate.given import NO_HOP, CheckerInput, Int
 from momlint.analysers.routed.certificate.verify import verify
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 
 def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:

@@ -23,7 +23,7 @@ from momlint.analysers.routed.certificate.form import CUT, NONE, InvalidCertific
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 Ints = NDArray[np.int64]
 Bools = NDArray[np.bool_]

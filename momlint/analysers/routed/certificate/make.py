@@ -37,8 +37,8 @@ from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
 from momlint.analysers.routed.overlay.potentials import Potentials as WalkCosts
 
 if TYPE_CHECKING:
-    from momlint.topology import LoadedTopology
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology import LoadedTopology
+    from momlint.model.topology.resolved import Topology
 
 #: The number of colours whose connected components are computed in one batch.
 _COLOURS = 256

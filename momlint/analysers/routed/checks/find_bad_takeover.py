@@ -19,8 +19,8 @@ from momlint.analysers.routed.overlay.following import MessagePath, reached_from
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.topology.resolved import Topology
-from momlint.topology.takeover import ROLES
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.takeover import ROLES
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

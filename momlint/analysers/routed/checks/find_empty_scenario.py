@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.findings import Draft
-from momlint.topology.takeover import ROLES, targets_of
+from momlint.model.topology.takeover import ROLES, targets_of
 
 
 def find(context: CheckContext) -> Iterator[Draft]:

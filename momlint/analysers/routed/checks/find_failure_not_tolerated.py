@@ -30,8 +30,8 @@ from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, counted, phrase
 from momlint.findings import Affected, Draft, Place, Witness
-from momlint.topology.resolved import Tolerate
-from momlint.topology.tolerated import ToleratedCase, describe_cases
+from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import ToleratedCase, describe_cases
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

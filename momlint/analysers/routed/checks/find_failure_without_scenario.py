@@ -15,11 +15,11 @@ from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.recovery.colours import MAX_COLOURS, FailedElements, count_tolerated, groups_of, tolerated
 from momlint.base.phrasing import counted, joined, phrase, reworded
 from momlint.findings import Draft
-from momlint.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate
 
 if TYPE_CHECKING:
     from momlint.findings import Subject
-    from momlint.topology.resolved import Tolerate
+    from momlint.model.topology.resolved import Tolerate
 
 #: The maximum number of failures listed in the message and in the finding's data.
 SHOWN, DATA = 3, 100

@@ -14,7 +14,7 @@ from momlint.findings import Draft, Witness
 
 if TYPE_CHECKING:
     from momlint.analysers.temporal.result import SpecTrace
-    from momlint.topology.resolved import Spec
+    from momlint.model.topology.resolved import Spec
 
 #: The help spells out the conditions for this many colours.
 _MAX_CONDITIONS = 4

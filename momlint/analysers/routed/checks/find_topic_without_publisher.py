@@ -9,7 +9,7 @@ import numpy as np
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
-from momlint.topology.syntaxes import WILDCARDS, Syntax, has_wildcards
+from momlint.model.topology.syntaxes import WILDCARDS, Syntax, has_wildcards
 
 
 def find(context: CheckContext) -> Iterator[Draft]:

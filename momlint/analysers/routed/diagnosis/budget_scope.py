@@ -21,14 +21,14 @@ from momlint.analysers.routed.overlay.healing import healed_towards
 from momlint.analysers.routed.questions.spread import Distributor, HealedRoutes
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.recovery.colours import FailedElements
-from momlint.topology.resolved import Tolerate
-from momlint.topology.takeover import targets_of
+from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.takeover import targets_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from momlint.analysers.routed.budgets.model import BudgetModel
-    from momlint.topology.resolved import Topic, Topology
+    from momlint.model.topology.resolved import Topic, Topology
 
 
 class BudgetScope(NamedTuple):

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.needs import Needs
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
     from momlint.analysers.routed.query_runner import QueryRunner
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 
 class CheckContext(EngineResults):

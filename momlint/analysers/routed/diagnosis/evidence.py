@@ -26,7 +26,7 @@ from momlint.analysers.routed.requests import Decide
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, RelatedDraft, Witness
-from momlint.topology.takeover import split_brokers
+from momlint.model.topology.takeover import split_brokers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.excerpt import Deliveries
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
     from momlint.analysers.routed.query_runner import QueryRunner
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 
 class EngineResults(SourceMap):

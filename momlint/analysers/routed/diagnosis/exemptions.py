@@ -14,8 +14,8 @@ import numpy as np
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.tolerance import FailureCounter, Profile
-from momlint.topology.takeover import ROLES, Role, server_of, targets_of
-from momlint.verdict import ExemptionReason, ExemptRoute
+from momlint.findings.verdict import ExemptionReason, ExemptRoute
+from momlint.model.topology.takeover import ROLES, Role, server_of, targets_of
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

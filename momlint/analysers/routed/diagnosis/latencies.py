@@ -14,7 +14,7 @@ from momlint.analysers.routed.diagnosis.evidence import EngineResults
 from momlint.analysers.routed.diagnosis.timing import subscriptions, timed
 from momlint.analysers.routed.overlay.latency import Timings
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.topology.resolved import Topic
+from momlint.model.topology.resolved import Topic
 
 
 class BudgetedLatencies:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.super_tables import FileRows, RecoveryTable
-    from momlint.topology.resolved import RecoveryRow, TableRow, Topology
+    from momlint.model.topology.resolved import RecoveryRow, TableRow, Topology
 
 
 class SourceMap:

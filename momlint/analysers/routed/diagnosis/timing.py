@@ -25,7 +25,7 @@ from momlint.base.decimals import decimal_of, written
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import RelatedDraft
-from momlint.topology.resolved import Topology
+from momlint.model.topology.resolved import Topology
 
 
 class TopicPairs(NamedTuple):

@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.query_runner import MORE_TIME, UndecidedScope
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.base.phrasing import listed, phrase
-from momlint.topology.tolerated import describe_cases
+from momlint.model.topology.tolerated import describe_cases
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

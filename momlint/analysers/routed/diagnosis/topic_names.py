@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-    from momlint.topology.resolved import Topic
+    from momlint.model.topology.resolved import Topic
 
 
 class TopicNames(Sequence[str]):

@@ -15,7 +15,7 @@ from momlint.base.components import connected
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.recovery.colours import FailedElements
-    from momlint.topology.resolved import Link
+    from momlint.model.topology.resolved import Link
 
 
 @dataclass(frozen=True, slots=True)

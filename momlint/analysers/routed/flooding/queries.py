@@ -20,18 +20,18 @@ from momlint.analysers.routed.flooding.world import (
     RecoveryCounterexample,
     RecoveryWorld,
 )
+from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.clock import with_timer_paused
 from momlint.base.errors import ReplayError, UsageError
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.solving.limits import SolverLimits
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import Request
     from momlint.analysers.routed.recovery.colours import FailedElements
-    from momlint.topology.load import LoadedTopology
-    from momlint.topology.resolved import Topology
-    from momlint.topology.sections.simulation_model import SimulationEntry
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.sections.simulation_model import SimulationEntry
 
 #: z3 resource units for a query.
 RLIMIT: Final = 1_000_000_000
@@ -50,7 +50,7 @@ class WrapSetting(NamedTuple):
 
 def setting_of(loaded: LoadedTopology) -> WrapSetting:
     """Read how the topology compares sequence numbers. The default is `serial`."""
-    from momlint.topology.places import simulation_places
+    from momlint.model.topology.places import simulation_places
 
     for document, checked in enumerate(loaded.checked):
         section: SimulationEntry | None = None if checked.model is None else checked.model.simulation

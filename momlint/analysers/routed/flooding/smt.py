@@ -28,10 +28,10 @@ from momlint.analysers.routed.flooding.world import (
     RecoveryStep,
     RecoveryWorld,
 )
+from momlint.analysers.solving.choose import open_session
+from momlint.analysers.solving.limits import SolverLimits
+from momlint.analysers.solving.session import SolverModel
 from momlint.base.rendering import template
-from momlint.solving.choose import open_session
-from momlint.solving.limits import SolverLimits
-from momlint.solving.session import SolverModel
 
 
 class _Notice(NamedTuple):

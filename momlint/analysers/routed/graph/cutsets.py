@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.spread import Distributor
-    from momlint.topology.resolved import Tolerate
-    from momlint.topology.tolerated import ElementKind
+    from momlint.model.topology.resolved import Tolerate
+    from momlint.model.topology.tolerated import ElementKind
 
 #: The search gives up after visiting this many brokers and arcs, about 20 seconds on one core. This is enough for any
 #: three links, or a link and a broker, among 1,000 brokers and 3,000 links.

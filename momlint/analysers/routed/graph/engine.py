@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.questions.failures import CutAnswer, Survey
     from momlint.analysers.routed.questions.spread import Distributor
-    from momlint.topology.resolved import Tolerate
+    from momlint.model.topology.resolved import Tolerate
 
 
 class GraphEngine:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.failures import Survey
     from momlint.analysers.routed.questions.spread import Distributor
-    from momlint.topology.resolved import Tolerate
+    from momlint.model.topology.resolved import Tolerate
 
 #: The number of failures to try before giving up.
 MAX_FAILURES = 5_000

@@ -22,7 +22,7 @@ from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
-    from momlint.topology.resolved import Link, Topology
+    from momlint.model.topology.resolved import Link, Topology
 
 #: The maximum number of keys in memory while comparing tables.
 _BLOCK = 1 << 22

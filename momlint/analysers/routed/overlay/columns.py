@@ -1,7 +1,7 @@
 """Split an overlay into blocks of destinations that can be analysed independently.
 
 A message uses only the entries for its own destination. Blocks can therefore be sized to fit the CPU cache or
-distributed to workers (`momlint.workers`).
+distributed to workers (`momlint.run.workers`).
 
 A *colour* is a failure scenario.
 """

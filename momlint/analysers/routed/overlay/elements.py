@@ -18,12 +18,12 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.arcs import unconnected
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.topology.tolerated import ElementKind, ElementNoun, FailureLimit, ToleratedCase
+from momlint.model.topology.tolerated import ElementKind, ElementNoun, FailureLimit, ToleratedCase
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.topology.resolved import Tolerate, Topology
+    from momlint.model.topology.resolved import Tolerate, Topology
 
 #: The number of group combinations to try before assuming that `tolerate` covers a failure.
 _MAX_TRIED = 10_000

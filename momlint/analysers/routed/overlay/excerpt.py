@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.base.phrasing import Phrase
-from momlint.verdict import Credit
+from momlint.findings.verdict import Credit
 
 #: The number of colours for which a transient loop is shown.
 SHOWN_LOOPS = 20

@@ -32,7 +32,7 @@ from momlint.analysers.routed.overlay.keys import Packing, marked
 from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, ramp, segment_starts
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
-from momlint.topology.takeover import Role, Takeovers
+from momlint.model.topology.takeover import Role, Takeovers
 
 #: The maximum number of elements in a temporary array.
 _BLOCK = 1 << 21

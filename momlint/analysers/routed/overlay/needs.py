@@ -17,7 +17,7 @@ from momlint.analysers.routed.overlay.ragged import distinct, ramp
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from momlint.topology.resolved import Topic
+    from momlint.model.topology.resolved import Topic
 
 #: Sorting is faster than marking if at most one in this many pairs of brokers is needed.
 _SPARSE = 64

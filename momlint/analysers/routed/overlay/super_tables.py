@@ -17,8 +17,8 @@ from numpy.typing import NDArray
 from momlint.analysers.routed.overlay.colour_sets import compact, starts_of
 from momlint.analysers.routed.overlay.excerpt import BlockReport
 from momlint.findings import Place
+from momlint.model.topology.resolved import RecoveryRow
 from momlint.source.rows import row_place, table_place
-from momlint.topology.resolved import RecoveryRow
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from momlint.analysers.custom_rules.form import CustomRule
     from momlint.findings import Place
-    from momlint.topology.resolved import Tolerate, Topic
+    from momlint.model.topology.resolved import Tolerate, Topic
 
 
 def chosen(policy: CustomRule, context: CheckContext) -> Sequence[Topic] | None:

@@ -17,7 +17,7 @@ from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
 from momlint.base.phrasing import counted, fields_of, phrase
 from momlint.findings import Affected, Draft
-from momlint.topology.resolved import Topic
+from momlint.model.topology.resolved import Topic
 
 if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule

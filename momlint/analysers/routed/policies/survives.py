@@ -16,7 +16,7 @@ from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft
-from momlint.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

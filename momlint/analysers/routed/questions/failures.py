@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.topology.resolved import Tolerate
+    from momlint.model.topology.resolved import Tolerate
 
 
 @dataclass(frozen=True, slots=True)

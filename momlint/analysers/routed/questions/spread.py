@@ -1,6 +1,6 @@
 """Define the interface for distributing queries to workers.
 
-`momlint.workers` implements it. The checks depend only on this interface.
+`momlint.run.workers` implements it. The checks depend only on this interface.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Generic, NamedTuple, Protocol, TypeVar
 
 from momlint.analysers.routed.questions.failures import FailureEngine
 from momlint.analysers.routed.questions.question import Engine
-from momlint.topology.takeover import Takeovers
+from momlint.model.topology.takeover import Takeovers
 
 if TYPE_CHECKING:
     import numpy as np
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
     from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, CutSearch, Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
-    from momlint.solving.limits import SolverLimits
-    from momlint.topology.resolved import Tolerate
+    from momlint.analysers.solving.limits import SolverLimits
+    from momlint.model.topology.resolved import Tolerate
 
 
 Answer = TypeVar("Answer")

@@ -17,13 +17,13 @@ from momlint.analysers.routed.recovery.read import RecoveryFile, read_destinatio
 from momlint.base.access import read_regular
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Problem
+from momlint.model.topology.files import is_address
 from momlint.source import Source
 from momlint.source.decoding import decode
 from momlint.source.rows import RowsDocument
-from momlint.topology.files import is_address
 
 if TYPE_CHECKING:
-    from momlint.topology import LoadedTopology
+    from momlint.model.topology import LoadedTopology
 
 #: Findings in a file with more bytes than this have no source snippet.
 _MAX_SHOWN = 1 << 25

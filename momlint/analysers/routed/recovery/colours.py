@@ -13,8 +13,8 @@ from typing import NamedTuple, TypeAlias
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.base.errors import UsageError
 from momlint.findings import Place
-from momlint.topology.resolved import Tolerate, Topology
-from momlint.topology.tolerated import describe_cases, weighted_overlaps
+from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.tolerated import describe_cases, weighted_overlaps
 
 #: The maximum number of planned colours. Their number grows exponentially with the tolerated failures.
 MAX_COLOURS = 65_536

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 #: The maximum number of tolerated failures to check individually.
 MAX_IMPLIED = 20_000

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from momlint.base.access import Refused
 from momlint.base.phrasing import phrase
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.topology.validation.nearest import did_you_mean
 
 #: The required columns.
 COLUMNS = ("broker", "to", "via", "colours")

@@ -13,7 +13,7 @@ from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.colours import MAX_COLOURS, PlannedColour, planned_colours
 from momlint.analysers.routed.recovery.condensing import condense
 from momlint.analysers.routed.recovery.sizes import Sizes, neighbour_counts, sizes
-from momlint.topology.resolved import Colour, Topology
+from momlint.model.topology.resolved import Colour, Topology
 
 
 @dataclass(frozen=True, slots=True)

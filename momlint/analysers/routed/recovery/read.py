@@ -28,8 +28,8 @@ from momlint.analysers.routed.recovery.parts import (
 )
 from momlint.base.access import Access
 from momlint.base.phrasing import phrase
-from momlint.topology.files import is_address
-from momlint.topology.resolved import Topology
+from momlint.model.topology.files import is_address
+from momlint.model.topology.resolved import Topology
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,8 +10,8 @@ from dataclasses import replace
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.colours import FailedElements, PlannedColour
 from momlint.analysers.routed.recovery.quoting import yaml_name
-from momlint.topology.resolved import Colour, Tolerate, Topology
-from momlint.topology.resolved_plans import PlanRecord
+from momlint.model.topology.resolved import Colour, Tolerate, Topology
+from momlint.model.topology.resolved_plans import PlanRecord
 
 
 def network_digest(topology: Topology, colours: Iterable[PlannedColour]) -> str:

@@ -24,7 +24,7 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.colours import PlannedColour
-from momlint.topology.resolution.recovery_patterns import ColourMasks
+from momlint.model.topology.resolution.recovery_patterns import ColourMasks
 
 #: A broker's table stays exact unless patterns save this many routes, because exact routes are easier to read.
 LEAST_SAVING = 10

@@ -16,7 +16,7 @@ from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.lookup import look_up
 from momlint.analysers.routed.recovery.planning import RecoveryPlan
 from momlint.base.escaping import printable
-from momlint.topology.resolved import Topology
+from momlint.model.topology.resolved import Topology
 
 View = Literal["slsd", "colours", "tables", "super", "lookup"]
 VIEWS: tuple[View, ...] = ("slsd", "colours", "tables", "super", "lookup")

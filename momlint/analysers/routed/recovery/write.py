@@ -23,13 +23,13 @@ from momlint.analysers.routed.recovery.quoting import broker_cell, cell_name, ya
 from momlint.analysers.routed.recovery.shortening import ShortRoute, short_tables
 from momlint.base.errors import UsageError
 from momlint.base.writing import atomic_replacement
-from momlint.topology.resolution.recovery_patterns import ColourMasks
-from momlint.topology.spellings import scenario_key
-from momlint.topology.takeover import FailoverTargets
+from momlint.model.topology.resolution.recovery_patterns import ColourMasks
+from momlint.model.topology.spellings import scenario_key
+from momlint.model.topology.takeover import FailoverTargets
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Link, Topology
-    from momlint.topology.tolerated import ToleratedCase
+    from momlint.model.topology.resolved import Link, Topology
+    from momlint.model.topology.tolerated import ToleratedCase
 
 #: The maximum number of listed colours in one Parquet row group.
 _GROUP = 1 << 22

@@ -15,15 +15,15 @@ import numpy as np
 from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery, Server
 from momlint.analysers.routed.smt.distances import too_far
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
+from momlint.analysers.solving.choose import open_session
+from momlint.analysers.solving.session import Some
 from momlint.base.decimals import written
 from momlint.base.errors import InternalError
 from momlint.base.rendering import template
-from momlint.solving.choose import open_session
-from momlint.solving.session import Some
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.smt.scripts import CommentNames
-    from momlint.solving.limits import SolverLimits
+    from momlint.analysers.solving.limits import SolverLimits
 
 #: The most budgets in one script of distances.
 _PER_SCRIPT = 32

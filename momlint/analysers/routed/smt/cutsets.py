@@ -21,15 +21,15 @@ from momlint.analysers.routed.questions.question import QueryUndecided, RoutingQ
 from momlint.analysers.routed.smt.encode import cuts, products
 from momlint.analysers.routed.smt.script_data import CutScript, SourceNodes
 from momlint.analysers.routed.smt.solve import disconnected_pairs
-from momlint.solving.limits import GaveUp
-from momlint.solving.session import Every, Some
+from momlint.analysers.solving.limits import GaveUp
+from momlint.analysers.solving.session import Every, Some
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.solving.session import SolverSession
-    from momlint.topology.resolved import Tolerate
+    from momlint.analysers.solving.session import SolverSession
+    from momlint.model.topology.resolved import Tolerate
 
 
 Opener: TypeAlias = "Callable[[CutScript], SolverSession]"

@@ -16,7 +16,7 @@ from momlint.analysers.routed.smt.scenarios import ScenarioChoice
 from momlint.base.rendering import template
 
 if TYPE_CHECKING:
-    from momlint.solving.session import SolverSession
+    from momlint.analysers.solving.session import SolverSession
 
 
 class DistanceScript:

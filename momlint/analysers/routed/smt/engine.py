@@ -13,11 +13,11 @@ from momlint.analysers.routed.questions.question import QueryProved, QueryUndeci
 from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.expected import expected_budget_seconds, expected_distance_seconds
 from momlint.analysers.routed.smt.solve import failing
+from momlint.analysers.solving.choose import DEFAULT, has_integers, open_session
+from momlint.analysers.solving.limits import GaveUp, SolverLimits
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
-from momlint.solving.choose import DEFAULT, has_integers, open_session
-from momlint.solving.limits import GaveUp, SolverLimits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.smt.entries import EntryGraph
     from momlint.analysers.routed.smt.script_data import CutScript, PathScript
-    from momlint.solving.session import SolverSession
-    from momlint.topology.resolved import Tolerate
+    from momlint.analysers.solving.session import SolverSession
+    from momlint.model.topology.resolved import Tolerate
 
 #: z3 resource units that one call may use when the user sets no limit: about a minute of one core.
 DEFAULT_RLIMIT = 300_000_000

@@ -17,8 +17,8 @@ import numpy as np
 from momlint.analysers.routed.overlay.keys import Keys, Packing
 from momlint.analysers.routed.smt.entries import EntryGraph
 from momlint.analysers.routed.smt.script_data import CutScript
+from momlint.analysers.solving.session import Every, No, Some
 from momlint.base.errors import InternalError
-from momlint.solving.session import Every, No, Some
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.smt.script_data import PathScript
-    from momlint.solving.session import Formula, SolverModel, SolverSession
+    from momlint.analysers.solving.session import Formula, SolverModel, SolverSession
 
 
 class Trapped(NamedTuple):

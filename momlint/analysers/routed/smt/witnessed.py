@@ -34,7 +34,7 @@ from momlint.analysers.routed.smt.entries import EntryGraph
 from momlint.analysers.routed.smt.expected import expected_run_seconds
 from momlint.analysers.routed.smt.fragments import Fragments
 from momlint.analysers.routed.smt.leaves import LeafAttachments
-from momlint.solving.limits import GaveUp
+from momlint.analysers.solving.limits import GaveUp
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.questions.witness import Witnesses
-    from momlint.solving.limits import SolverLimits
+    from momlint.analysers.solving.limits import SolverLimits
 
 #: The solver searches by itself if the messages of a query meet about this many routing entries at most. That search
 #: takes about half as long as a small check (bench/bench_backbones.py).

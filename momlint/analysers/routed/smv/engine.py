@@ -13,18 +13,18 @@ import numpy as np
 
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted
 from momlint.analysers.routed.smv.models import SmvPathModel
+from momlint.analysers.solving.limits import GaveUp
+from momlint.analysers.solving.nusmv import DEFAULT_MEMORY, CheckedSpec, TimedOut, find_nusmv, run
 from momlint.analysers.temporal.vocabulary import SpecVocabulary
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
-from momlint.solving.limits import GaveUp
-from momlint.solving.nusmv import DEFAULT_MEMORY, CheckedSpec, TimedOut, find_nusmv, run
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
-    from momlint.solving.nusmv import NusmvTrace, TimedOut
+    from momlint.analysers.solving.nusmv import NusmvTrace, TimedOut
 
 #: The maximum number of specifications per NuSMV run.
 _BATCH = 20_000

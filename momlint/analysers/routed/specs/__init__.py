@@ -39,7 +39,7 @@ def decide_spec(
     `timeout` is in seconds, or None. Pass `moves` to reuse them across specifications. An invalid specification is
     returned as a `SpecError`.
     """
-    from momlint.solving.limits import GaveUp
+    from momlint.analysers.solving.limits import GaveUp
 
     deadline = None if timeout is None else cpu_seconds() + timeout
     read = read_spec(names, text, logic)

@@ -24,6 +24,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.moves import Moves
 from momlint.analysers.routed.overlay.moves import moves as moves_of
+from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.formula import (
     Atom,
     BooleanOperation,
@@ -42,7 +43,6 @@ from momlint.analysers.temporal.system import junction
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.solving.limits import GaveUp
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

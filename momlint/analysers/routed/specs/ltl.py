@@ -9,12 +9,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.specs.takeover import Takeover
+from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.ends import ends_of
 from momlint.analysers.temporal.formula import BrokerUp, ClientAttached, Formula, atoms
 from momlint.analysers.temporal.ltl import TooManyStates, refute_ltl
 from momlint.analysers.temporal.result import SpecFalse, SpecResult, SpecTrue
 from momlint.base.phrasing import phrase
-from momlint.solving.limits import GaveUp
 
 if TYPE_CHECKING:
     from momlint.analysers.temporal.vocabulary import SpecVocabulary

@@ -15,11 +15,11 @@ from momlint.analysers.routed.why import graph
 from momlint.analysers.routed.why.graph import DeliveryFix, Dependencies
 from momlint.analysers.routed.why.lines import ConfigLine, Lines
 from momlint.analysers.routed.why.question import WhyQuery
+from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import joined
-from momlint.solving.limits import SolverLimits
-from momlint.topology.load import LoadedTopology
+from momlint.model.topology.load import LoadedTopology
 
 Engine: TypeAlias = Literal["auto", "graph", "smt"]
 #: The z3 resource limit per query.
@@ -48,7 +48,7 @@ class DeliveryExplanation:
 def answer(loaded: LoadedTopology, question: WhyQuery, engine: Engine, seconds: float) -> DeliveryExplanation:
     """Explain why the message is or is not delivered.
 
-    Raises `InternalError` if the engines disagree, and `momlint.solving.limits.GaveUp` if z3 gives up.
+    Raises `InternalError` if the engines disagree, and `momlint.analysers.solving.limits.GaveUp` if z3 gives up.
     """
     lines = Lines(loaded, question.topology)
     names = [broker.id for broker in question.topology.brokers]

@@ -25,8 +25,8 @@ from momlint.base.columns import aligned
 from momlint.findings import ReportSection
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topology
 
 #: The sections that must be readable to compute coverage.
 _NEEDED = ("brokers", "links", "topics", "routing.tables", "failures.colours", "failures.recovery", "groups")

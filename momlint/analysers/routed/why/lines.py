@@ -8,13 +8,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
-from momlint.findings import Place, Position, Span
-from momlint.report.json import span_object
-from momlint.report.masking import mask_lines
+from momlint.findings import Place, Position, Span, span_object
+from momlint.findings.masking import mask_lines
 
 if TYPE_CHECKING:
-    from momlint.topology.load import LoadedTopology
-    from momlint.topology.resolved import RecoveryRow, TableRow, Topology
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import RecoveryRow, TableRow, Topology
 
 #: The kind of an existing line, or of a line to add.
 LineKind: TypeAlias = Literal["row", "link", "colour", "new-row", "new-link"]

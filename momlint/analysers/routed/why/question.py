@@ -19,7 +19,7 @@ from momlint.analysers.routed.overlay.form import Overlay
 from momlint.base.search import reachable
 
 if TYPE_CHECKING:
-    from momlint.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topology
 
 #: The origin of a colour's next hops: configured routes, shortest paths over live links, or both.
 Basis: TypeAlias = Literal["rows", "links", "both"]

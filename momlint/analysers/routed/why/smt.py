@@ -11,16 +11,16 @@ from typing import Any
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
 from momlint.analysers.routed.why.graph import Dependencies
 from momlint.analysers.routed.why.question import WhyQuery
+from momlint.analysers.solving.cores import CoreSolver
+from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.rendering import template
-from momlint.solving.cores import CoreSolver
-from momlint.solving.limits import SolverLimits
 
 
 def dependencies(question: WhyQuery, limits: SolverLimits) -> Dependencies | None:
     """Return the routes and links that a delivery depends on, or None if the message does not arrive.
 
     The lines in an unsatisfiable core guarantee delivery. Each one is either essential or one of several alternatives.
-    A mix of static routes and computed next hops is not supported. Raises `momlint.solving.limits.GaveUp`.
+    A mix of static routes and computed next hops is not supported. Raises `momlint.analysers.solving.limits.GaveUp`.
     """
     steps = _steps(question)
     rows = sorted({step["row"] for step in steps if step["row"]})

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, RelatedDraft, Witness
-from momlint.topology.places import delivery_places
+from momlint.model.topology.places import delivery_places
 
 if TYPE_CHECKING:
     from momlint.analysers.sites.paths import DesignCase, Starvation

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
-from momlint.topology.places import delivery_places
+from momlint.model.topology.places import delivery_places
 
 if TYPE_CHECKING:
     from momlint.analysers.sites.form import SiteClient

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
-from momlint.topology.places import delivery_places
-from momlint.topology.validation.nearest import did_you_mean
+from momlint.model.topology.places import delivery_places
+from momlint.model.topology.validation.nearest import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.analysers.sites.form import Site

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from momlint.base.decimals import written
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Witness
-from momlint.topology.places import delivery_places
+from momlint.model.topology.places import delivery_places
 
 if TYPE_CHECKING:
     from momlint.analysers.sites.paths import DesignCase

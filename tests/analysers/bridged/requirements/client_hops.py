@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from momlint.findings import Position, Span
-from momlint.source.clients import ClientCondition, ClientHop
-from momlint.topology.resolution.resolve import Resolver
-from momlint.verdict import Condition, Standing
+from momlint.findings.verdict import Condition, Standing
+from momlint.model.facts.clients import ClientCondition, ClientHop
+from momlint.model.topology.resolution.resolve import Resolver
 
 RUN = Resolver.run
 EVERYTHING = (("#", False),)

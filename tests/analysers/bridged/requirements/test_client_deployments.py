@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from momlint.certificates import bridged
-from momlint.verdict import State, Status
+from momlint.findings.verdict import State, Status
+from momlint.lint.certificate_files import bridged
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, run, verdict, write
 

@@ -14,15 +14,15 @@ from momlint.analysers.bridged.certificate.paths import check_deliveries
 from momlint.analysers.bridged.fault_tolerance import survival
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.findings import Report
+from momlint.findings.verdict import State, Status
 from momlint.lint import Options, lint_bytes, merge
 from momlint.lint.certificates import find_paths
+from momlint.model.facts.clients import ClientHop, ClientName
+from momlint.model.topology.load import load_source
+from momlint.model.topology.resolution.resolve import Resolver
 from momlint.report import json as json_report
 from momlint.report import markdown
-from momlint.source.clients import ClientHop, ClientName
 from momlint.source.readers import read_any
-from momlint.topology.load import load_source
-from momlint.topology.resolution.resolve import Resolver
-from momlint.verdict import State, Status
 from tests.analysers.bridged.requirements import client_oracle
 from tests.analysers.bridged.requirements.client_hops import RUN, hop, line
 from tests.support.budget import ALL

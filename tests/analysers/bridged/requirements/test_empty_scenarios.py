@@ -8,7 +8,7 @@ import pytest
 
 import momlint
 from momlint.findings import Report, Severity
-from momlint.verdict import Status
+from momlint.findings.verdict import Status
 from tests.support.repositories import mosquitto, write
 
 SITES = 30

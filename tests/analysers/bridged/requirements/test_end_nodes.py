@@ -11,9 +11,9 @@ import pytest
 import momlint
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.analysers.digests import digest
-from momlint.certificates import bridged as records
 from momlint.findings import Report
-from momlint.verdict import State, Status
+from momlint.findings.verdict import State, Status
+from momlint.lint.certificate_files import bridged as records
 from tests.analysers.bridged.requirements.applications import PRODUCTS, Project, faults
 from tests.support.budget import ALL
 from tests.support.repositories import run

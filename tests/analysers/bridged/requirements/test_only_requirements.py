@@ -10,7 +10,7 @@ import momlint
 from momlint.analysers.bridged.analyser import BridgedAnalyser, check_only_requirements
 from momlint.analysers.interface import Analysis, Request
 from momlint.findings import CheckedRequirement
-from momlint.topology.load import LoadedTopology
+from momlint.model.topology.load import LoadedTopology
 from tests.analysers.bridged.requirements.comparison import record_differences
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.seeds import FAST_SEEDS, SEEDS, generated

@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 from momlint.cli.topologies import open_all
-from momlint.flow.topology import topologies_of
-from momlint.lsp.completing import names_in, offers
-from momlint.lsp.hovering import on_broker
+from momlint.findings.verdict import Status
 from momlint.run.reading import ReadingOptions
-from momlint.verdict import Status
+from momlint.tools.flow.topology import topologies_of
+from momlint.tools.lsp.completing import names_in, offers
+from momlint.tools.lsp.hovering import on_broker
 from tests.support.paths import TESTS
 from tests.support.repositories import check, run, write
 

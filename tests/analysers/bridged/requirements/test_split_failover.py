@@ -10,8 +10,8 @@ import pytest
 
 import momlint
 from momlint.analysers.bridged.failure_search import suspects
+from momlint.analysers.solving.nusmv import run
 from momlint.cli import main
-from momlint.solving.nusmv import run
 from tests.analysers.bridged.requirements.comparison import disagreements
 from tests.analysers.bridged.requirements.expected import expected_of
 from tests.analysers.bridged.requirements.generator import deployment_of

@@ -17,8 +17,8 @@ from momlint.analysers.bridged.failure_search.smt_failures import NEVER, Failure
 from momlint.analysers.bridged.fault_tolerance import failures
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
+from momlint.analysers.solving.limits import GaveUp
 from momlint.report import render
-from momlint.solving.limits import GaveUp
 from tests.analysers.bridged.requirements.comparison import disagreements
 from tests.analysers.bridged.requirements.expected import expected_of
 from tests.analysers.bridged.requirements.files import write

@@ -15,8 +15,8 @@ from fractions import Fraction
 from functools import cached_property
 from typing import Any
 
+from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
-from momlint.topology import Topology, load_source
 from tests.support.oracles import Arc, shortest
 
 #: Link costs in tenths, chosen so that path costs often tie.

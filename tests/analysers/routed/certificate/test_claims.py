@@ -20,8 +20,8 @@ from momlint.analysers.routed.certificate.given import CheckerInput, States
 from momlint.analysers.routed.certificate.make import claims
 from momlint.analysers.routed.certificate.verify import verify
 from momlint.analysers.routed.overlay.build import build_overlay
+from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
-from momlint.topology import Topology, load_source
 from tests.analysers.routed.certificate.models import Model, damage, decode, encode, is_true, random_model
 from tests.support.budget import ALL, examples
 

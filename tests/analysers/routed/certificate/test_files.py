@@ -16,7 +16,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from momlint.analysers.routed.certificate.form import InvalidCertificate
-from momlint.certificates.routed import VerifiedRecord, accept, read_records
+from momlint.lint.certificate_files.routed import VerifiedRecord, accept, read_records
 from tests.analysers.routed.certificate.altering import PLANNED, changed, sealed
 from tests.analysers.routed.certificate.models import encode
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP, WARNING

@@ -18,8 +18,8 @@ from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.paths import solve
 from momlint.analysers.routed.overlay.towards import Towards
 from momlint.analysers.routed.recovery.planning import plan
+from momlint.model.topology import load_source
 from momlint.source import read_source
-from momlint.topology import load_source
 from tests.support.budget import examples
 
 pytestmark = pytest.mark.slow

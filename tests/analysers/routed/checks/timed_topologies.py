@@ -13,8 +13,8 @@ from typing import NamedTuple
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.query_runner import QueryRunner
+from momlint.model.topology import load_source
 from momlint.source import read_source
-from momlint.topology import load_source
 from tests.support.oracles import Oracle
 
 TIMES = ("0", "0.1", "0.2", "0.3", "1", "2.5")

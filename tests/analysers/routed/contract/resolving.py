@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from momlint.model.topology import Topology as Resolved
+from momlint.model.topology import load_source
 from momlint.source import read_source
-from momlint.topology import Topology as Resolved
-from momlint.topology import load_source
 
 
 def resolved(text: str) -> Resolved:

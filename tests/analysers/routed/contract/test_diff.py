@@ -10,9 +10,9 @@ import pytest
 from momlint.analysers.registry import complete
 from momlint.analysers.routed.difference import compare
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from momlint.report.change_records import Comparison
-from momlint.topology import Topology as OurTopology
+from momlint.findings.change_records import Comparison
+from momlint.model.topology import Topology as OurTopology
+from momlint.readers.inputs.opening import open_bytes
 from tests.analysers.routed.contract.generator import random_topology
 from tests.analysers.routed.contract.oracle import CALM, Failure, Topology, arcs, parse, promised, tables_in, walked
 from tests.support.budget import ALL

@@ -13,10 +13,10 @@ import pytest
 import yaml
 
 import momlint
+from momlint.analysers.solving.nusmv import run
 from momlint.cli import main
 from momlint.lint import Options
-from momlint.solving.nusmv import run
-from momlint.view.gathering import gather
+from momlint.tools.view.gathering import gather
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.support.budget import ALL
 from tests.support.timing import HANG_SECONDS

@@ -15,10 +15,10 @@ import pytest
 
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.specs import decide_spec
+from momlint.analysers.solving.nusmv import run
 from momlint.analysers.temporal.result import SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import names_of
 from momlint.cli import main
-from momlint.solving.nusmv import run
 from tests.analysers.routed.contract.generator import quoted, random_topology
 from tests.analysers.routed.contract.oracle import Topology, parse
 from tests.analysers.routed.contract.resolving import resolved

@@ -6,8 +6,8 @@ import os
 
 import pytest
 
+from momlint.analysers.solving.nusmv import find_nusmv
 from momlint.base.errors import UsageError
-from momlint.solving.nusmv import find_nusmv
 
 
 def nusmv() -> str:

@@ -14,7 +14,7 @@ from momlint.analysers.temporal.parse import MAX_DEPTH, MAX_HEIGHT, parse
 from momlint.analysers.temporal.result import SpecError
 from momlint.analysers.temporal.syntax import Binary, ConstantNode, FormulaError, NameNode, Node, SetNode, Unary
 from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
-from momlint.topology.takeover import FailoverTargets
+from momlint.model.topology.takeover import FailoverTargets
 from tests.analysers.routed.engines.lark_grammar import NoFormulaError, parse_by_grammar
 from tests.analysers.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, LTL_PAST, Tree, random_tree, text
 from tests.support.budget import examples

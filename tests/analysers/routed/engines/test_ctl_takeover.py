@@ -15,10 +15,10 @@ from momlint.analysers.routed.smv.models import OwnSpec, render_takeover
 from momlint.analysers.routed.specs import decide_spec
 from momlint.analysers.routed.specs.ltl import decide_ltl
 from momlint.analysers.routed.specs.properties import takeover_properties
+from momlint.analysers.solving.nusmv import run
 from momlint.analysers.temporal.result import SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
-from momlint.solving.nusmv import run
-from momlint.topology.takeover import FailoverTargets
+from momlint.model.topology.takeover import FailoverTargets
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.analysers.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, LTL_PAST, Tree, ctl, ltl, random_tree, text
 from tests.support.budget import ALL, examples

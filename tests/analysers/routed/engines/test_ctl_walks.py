@@ -18,10 +18,10 @@ from momlint.analysers.routed.smt.engine import SmtEngine
 from momlint.analysers.routed.smt.specifications import violation_script
 from momlint.analysers.routed.smv.models import OwnSpec, render_overlay
 from momlint.analysers.routed.specs import decide_spec
+from momlint.analysers.solving.nusmv import run
 from momlint.analysers.temporal.reading import read_spec
 from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
-from momlint.solving.nusmv import run
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.analysers.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, Tree, ctl, random_tree, text
 from tests.support.budget import examples

@@ -20,7 +20,7 @@ from momlint.analysers.routed.smt import render as render_question
 from momlint.analysers.routed.smt.cutsets import script
 from momlint.analysers.routed.smt.scripts import CommentNames
 from momlint.analysers.routed.smt.scripts import failures as render
-from momlint.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate
 from tests.support.budget import examples
 from tests.support.failing import Topology, random_topology
 from tests.support.strategies import L, question

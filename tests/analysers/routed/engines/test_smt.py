@@ -23,8 +23,8 @@ from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted, RoutingQuery, Verdict
 from momlint.analysers.routed.smt import SmtEngine, expected_seconds, render, solve
 from momlint.analysers.routed.smt.scripts import sections_of
+from momlint.analysers.solving import with_z3
 from momlint.base.errors import UsageError
-from momlint.solving import with_z3
 from tests.support.budget import ALL, examples
 from tests.support.oracles import Oracle
 from tests.support.strategies import Case, F, L, make_overlay, overlays, question
@@ -246,8 +246,8 @@ def test_batch_size_does_not_change_the_verdict(hops: int, monkeypatch: pytest.M
 def test_pysmt_dispatches_to_z3_as_well() -> None:
     from momlint.analysers.routed.smt.scripts import bare, sections_of
     from momlint.analysers.routed.smt.solve import failing
-    from momlint.solving.limits import SolverLimits
-    from momlint.solving.with_pysmt import PysmtSession
+    from momlint.analysers.solving.limits import SolverLimits
+    from momlint.analysers.solving.with_pysmt import PysmtSession
 
     overlay = triangle(c1_d0_l2=1)
     found: list[int] = []

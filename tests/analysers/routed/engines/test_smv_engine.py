@@ -11,10 +11,10 @@ from momlint.analysers.routed.questions.question import QueryProved, QueryUndeci
 from momlint.analysers.routed.smt import SmtEngine
 from momlint.analysers.routed.smv.engine import SmvEngine, read_walk
 from momlint.analysers.routed.specs import decide_spec
+from momlint.analysers.solving.nusmv import NusmvTrace
 from momlint.analysers.temporal.result import SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import SpecVocabulary
 from momlint.base.errors import UsageError
-from momlint.solving.nusmv import NusmvTrace
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.support.budget import ALL
 from tests.support.oracles import Oracle

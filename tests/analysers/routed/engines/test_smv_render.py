@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, render_overlay, render_takeover
+from momlint.analysers.solving.nusmv import run
 from momlint.analysers.temporal.smv_constants import constants
 from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
 from momlint.base.errors import UsageError
-from momlint.solving.nusmv import run
-from momlint.topology.takeover import FailoverTargets
+from momlint.model.topology.takeover import FailoverTargets
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.support.budget import examples
 from tests.support.oracles import Oracle

@@ -16,13 +16,13 @@ from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, rende
 from momlint.analysers.routed.specs import decide_spec
 from momlint.analysers.routed.specs.ltl import decide_ltl
 from momlint.analysers.routed.specs.properties import takeover_properties
+from momlint.analysers.solving.nusmv import CheckedSpec, run
 from momlint.analysers.temporal.parse import parse
 from momlint.analysers.temporal.resolve import resolve
 from momlint.analysers.temporal.result import SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import SpecVocabulary, names_of
-from momlint.solving.nusmv import CheckedSpec, run
+from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
-from momlint.topology import Topology, load_source
 from tests.analysers.routed.engines.locate import Located, locate_faults
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.support.paths import CHECKOUT

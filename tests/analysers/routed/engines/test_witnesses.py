@@ -22,7 +22,7 @@ from momlint.analysers.routed.questions.witness import NEVER
 from momlint.analysers.routed.requests import Decide, EngineRequest, SinglePointsRequest, SmallestCutRequest
 from momlint.analysers.routed.smt import witnessed
 from momlint.analysers.routed.smt.witnessed import WitnessedEngine
-from momlint.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate
 from tests.analysers.routed.engines.answers import failing
 from tests.support.budget import examples
 from tests.support.failing import random_topology

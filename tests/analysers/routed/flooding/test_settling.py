@@ -20,8 +20,8 @@ from momlint.analysers.routed.flooding.world import (
     RecoveryStep,
     RecoveryWorld,
 )
+from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.errors import ReplayError
-from momlint.solving.limits import SolverLimits
 from tests.analysers.routed.flooding.worlds import COMPLETE, MUTATIONS, PATH, SQUARE, TRIANGLE, random_world, world
 from tests.support.budget import ALL
 

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
 from momlint.analysers.routed.overlay.tables import next_hops
-from momlint.topology.resolved import Link
+from momlint.model.topology.resolved import Link
 from tests.analysers.routed.overlay.samples import (
     SIX_LINKS,
     SIX_TABLES,

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.latency import Timings, timings
-from momlint.topology.takeover import FailoverTargets
+from momlint.model.topology.takeover import FailoverTargets
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, L, make_overlay, overlays, scrambles
 

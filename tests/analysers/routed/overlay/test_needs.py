@@ -13,7 +13,7 @@ from momlint.analysers.routed.diagnosis.topic_names import TopicNames
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.findings import Affected, Place
-from momlint.topology.resolved import Topic
+from momlint.model.topology.resolved import Topic
 
 NOWHERE = Place(0, ())
 

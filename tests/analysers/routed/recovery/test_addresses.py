@@ -10,9 +10,9 @@ import pytest
 
 from momlint.analysers.routed.recovery.parquet import Fetched
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_unit, merge
+from momlint.model.topology.files import file_url_to_path, is_address, join
 from momlint.run.config import FORMATS
-from momlint.topology.files import file_url_to_path, is_address, join
-from tests.workers.reports import rendered
+from tests.run.workers.reports import rendered
 
 #: Two brokers with two links between them; colour 1 is without failure, 2 without the first link.
 TOPOLOGY = """\

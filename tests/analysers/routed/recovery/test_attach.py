@@ -13,7 +13,7 @@ from momlint.analysers.routed.recovery.attach import attach_recovery
 from momlint.analysers.routed.recovery.planning import plan
 from momlint.analysers.routed.recovery.write import failures_yaml, write_recovery
 from momlint.findings import Position, Span
-from momlint.topology import LoadedTopology, load_source, read_file
+from momlint.model.topology import LoadedTopology, load_source, read_file
 from tests.analysers.routed.recovery.topologies import triangle
 
 HEAD = """\

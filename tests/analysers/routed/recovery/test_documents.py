@@ -16,8 +16,8 @@ from momlint.analysers.routed.recovery.colours import FailedElements
 from momlint.analysers.routed.recovery.lookup import look_up
 from momlint.analysers.routed.recovery.planning import plan
 from momlint.analysers.routed.recovery.sizes import neighbour_counts, row_bound, sizes
+from momlint.model.topology import load_source
 from momlint.source import read_source
-from momlint.topology import load_source
 from tests.analysers.routed.recovery.topologies import expand, triangle
 
 #: Colour → the ends of the failed link.

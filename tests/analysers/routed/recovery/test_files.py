@@ -19,10 +19,10 @@ from momlint.analysers.routed.recovery.quoting import cell_name, split_names, ya
 from momlint.analysers.routed.recovery.read import RecoveryFile, read_recovery
 from momlint.analysers.routed.recovery.write import failures_yaml, uses_except, write_recovery
 from momlint.base.errors import UsageError
+from momlint.model.topology import load_source
+from momlint.model.topology.resolved import Broker, Link, Tolerate
+from momlint.model.topology.takeover import FailoverTargets
 from momlint.source import read_source
-from momlint.topology import load_source
-from momlint.topology.resolved import Broker, Link, Tolerate
-from momlint.topology.takeover import FailoverTargets
 from tests.analysers.routed.recovery.topologies import NOWHERE, make_topology, random_topology, triangle
 
 BROKERS = ["1", "2", "3"]

@@ -18,8 +18,8 @@ from momlint.analysers.routed.recovery.planning import plan
 from momlint.analysers.routed.recovery.shortening import short_tables
 from momlint.analysers.routed.recovery.write import short_yaml_rows
 from momlint.cli import main
+from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
-from momlint.topology import Topology, load_source
 from tests.support.budget import examples
 
 pytestmark = pytest.mark.usefixtures("empty_folder")

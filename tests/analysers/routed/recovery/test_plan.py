@@ -13,7 +13,7 @@ from momlint.analysers.routed.recovery.planning import plan
 from momlint.analysers.routed.recovery.sizes import neighbour_counts, row_bound
 from momlint.base.errors import UsageError
 from momlint.findings import Place
-from momlint.topology.resolved import Colour, Group, Tolerate
+from momlint.model.topology.resolved import Colour, Group, Tolerate
 from tests.analysers.routed.recovery.topologies import (
     NOWHERE,
     expand,

@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.tables import next_hops
 from momlint.analysers.routed.overlay.uncondensing import uncondense
 from momlint.analysers.routed.recovery.planning import plan
-from momlint.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Tolerate, Topology
 from tests.analysers.routed.recovery.topologies import make_topology, oracle_next_hops
 
 DATA = Path(topohub.__file__).parent / "data"

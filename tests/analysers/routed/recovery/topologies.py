@@ -10,7 +10,7 @@ import networkx as nx
 from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.colours import FailedElements
 from momlint.findings import Place
-from momlint.topology.resolved import Broker, Colour, Link, Tolerate, Topology
+from momlint.model.topology.resolved import Broker, Colour, Link, Tolerate, Topology
 
 NOWHERE = Place(0, ())
 SINGLE_LINK = Tolerate(links=1)

@@ -9,8 +9,8 @@ from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.why.answers import DeliveryExplanation, answer
 from momlint.analysers.routed.why.question import WhyQuery
 from momlint.base.access import Access
-from momlint.inputs.opening import open_bytes
-from momlint.topology.load import LoadedTopology
+from momlint.model.topology.load import LoadedTopology
+from momlint.readers.inputs.opening import open_bytes
 from tests.analysers.routed.why.topologies import Mode, Topology
 
 MODES: tuple[Mode, ...] = ("recovery", "tables", "links", "both")

@@ -1,0 +1,65 @@
+"""Select an installed SMT solver by name."""
+
+from __future__ import annotations
+
+import functools
+import importlib.util
+from typing import TYPE_CHECKING
+
+from momlint.base.errors import UsageError
+
+if TYPE_CHECKING:
+    from momlint.analysers.solving.limits import SolverLimits
+    from momlint.analysers.solving.session import SolverSession
+
+#: The solver that comes with momlint.
+DEFAULT = "z3"
+
+#: pysmt's abbreviations of solver names.
+_PYSMT_NAMES = {"mathsat": "msat", "boolector": "btor"}
+_NAMES = {pysmt: name for name, pysmt in _PYSMT_NAMES.items()}
+
+
+@functools.cache
+def installed() -> tuple[str, ...]:
+    """Return the sorted names of the installed solvers."""
+    from momlint.analysers.solving import with_pysmt
+
+    names = {_NAMES.get(name, name) for name in with_pysmt.installed()}
+    if importlib.util.find_spec("bitwuzla") is not None:
+        names.add("bitwuzla")
+    return tuple(sorted({DEFAULT, *names}))
+
+
+def require_installed(name: str, where: str) -> None:
+    """Raise `UsageError` if the solver is not installed. `where` names the option that selected it."""
+    if name == DEFAULT:
+        return
+    names = installed()
+    if name not in names:
+        raise UsageError(f"{where}: there is no solver {name!r} here; found: {', '.join(names)}")
+
+
+def has_integers(name: str) -> bool:
+    """Return whether a solver accepts integer arithmetic. The others have only Booleans and bit vectors."""
+    return name not in ("bitwuzla", "boolector")
+
+
+def open_session(name: str, text: str, limits: SolverLimits, *, most_true: bool = False) -> SolverSession:
+    """Load the SMT-LIB script `text` into the solver `name`.
+
+    `most_true` hints to z3 that it should try true values first. Raises `UsageError` if the solver is not installed,
+    and `GaveUp` after the deadline.
+    """
+    if name == DEFAULT:
+        from momlint.analysers.solving.with_z3 import Z3Session
+
+        return Z3Session(text, limits, most_true=most_true)
+    require_installed(name, "the solver")
+    if name == "bitwuzla":
+        from momlint.analysers.solving.with_bitwuzla import BitwuzlaSession
+
+        return BitwuzlaSession(text, limits)
+    from momlint.analysers.solving.with_pysmt import PysmtSession
+
+    return PysmtSession(_PYSMT_NAMES.get(name, name), text, limits)

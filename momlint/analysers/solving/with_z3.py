@@ -1,0 +1,258 @@
+"""Run SMT-LIB scripts on z3. z3 is slow to import, so it is imported on first use.
+
+Each process has its own context.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import weakref
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from momlint.analysers.solving.contexts import load_script
+from momlint.analysers.solving.limits import SEED, GaveUp, SolverLimits
+from momlint.analysers.solving.session import Every, No, Some
+from momlint.analysers.solving.watchdog import before_deadline
+from momlint.base.phrasing import phrase
+
+if TYPE_CHECKING:
+    from momlint.analysers.solving.session import Formula
+
+
+#: The maximum number of Booleans cached between scripts.
+MAX_SYMBOLS = 100_000
+
+_context: tuple[int, Any] | None = None
+
+
+def context() -> Any:
+    """Return this process's z3 context: the main context, or a new one in a forked child."""
+    global _context
+    if _context is None or _context[0] != os.getpid():
+        import z3
+
+        _context = (os.getpid(), z3.main_ctx() if _context is None else z3.Context())
+    return _context[1]
+
+
+class _Library(NamedTuple):
+    """The z3 C functions that are called for every symbol of a model or formula."""
+
+    Z3_model_get_const_interp: Any
+    Z3_mk_and: Any
+    Z3_mk_not: Any
+    Z3_mk_or: Any
+    Z3_inc_ref: Any
+    Z3_dec_ref: Any
+
+
+@functools.cache
+def _library() -> _Library:
+    """Return z3's raw C functions, which skip the error check of the Python wrappers.
+
+    Each wrapper holds its C function in its last default argument.
+    """
+    import z3
+
+    def unwrapped(name: str) -> Any:
+        wrapper = getattr(z3, name)
+        if not wrapper.__defaults__:
+            return wrapper
+        return getattr(wrapper.__defaults__[-1], "f", wrapper)
+
+    return _Library(*(unwrapped(name) for name in _Library._fields))
+
+
+class _Symbols:
+    """A cache from each Boolean's name to raw z3 pointers: (term, declaration, negation).
+
+    Scripts reuse the same names, so each symbol is created once per process.
+    """
+
+    def __init__(self, context: Any) -> None:
+        self.context = context
+        self.known: dict[str, tuple[Any, Any, Any]] = {}
+        self._kept: list[Any] = []  # Holding a term keeps its declaration alive.
+
+    def make(self, name: str) -> tuple[Any, Any, Any]:
+        import z3
+
+        term = z3.Bool(name, self.context)
+        negation = z3.Not(term)
+        self._kept += (term, negation)
+        pointers = term.ast, z3.Z3_get_app_decl(self.context.ref(), term.ast), negation.ast
+        self.known[name] = pointers
+        return pointers
+
+
+_kept_symbols: _Symbols | None = None
+
+
+def _symbols(context: Any) -> _Symbols:
+    """Return the symbol cache. Reset it if the context has changed or the cache is too large."""
+    global _kept_symbols
+    if _kept_symbols is None or _kept_symbols.context is not context or len(_kept_symbols.known) > MAX_SYMBOLS:
+        _kept_symbols = _Symbols(context)
+    return _kept_symbols
+
+
+class Z3Session:
+    """A `momlint.analysers.solving.session.SolverSession` backed by z3.
+
+    With `most_true`, z3 tries true values first, so models that are sets of brokers come largest first.
+
+    Badly broken routing tables have thousands of models. z3's `model[…]`, `Or` and `Not` create a wrapper and check for
+    errors at every symbol, so this class caches symbols and calls the C library directly.
+    """
+
+    def __init__(self, text: str, limits: SolverLimits, *, most_true: bool = False) -> None:
+        import z3
+
+        self._z3 = z3
+        self._limits = limits
+        self._ctx = context()
+        self._library = _library()
+        self._symbols = _symbols(self._ctx)
+        self._true = z3.BoolVal(True, self._ctx)
+        self._truth = self._true.ast.value
+        settings: dict[str, int | str] = {"random_seed": SEED, "rlimit": limits.rlimit}
+        if "(set-logic QF_IDL)" in text:
+            # The solver for sparse difference logic is several times faster on paths than z3's own choice.
+            self._solver = z3.SimpleSolver(ctx=self._ctx)
+            settings |= {"auto_config": False, "arith.solver": 1, "relevancy": 0}
+        else:
+            self._solver = z3.SolverFor("QF_FD", ctx=self._ctx)
+        if most_true:
+            settings["phase"] = "always_true"
+        self._solver.set(**settings)
+        load_script(self._solver, text)
+        #: The latest solution, as long as the caller holds it.
+        self._latest: Callable[[], Z3Model | None] = lambda: None
+
+    def find(self, also: Formula | None = None) -> Z3Model | None:
+        """Return a solution under an optional extra assumption, or None if there is none. May raise `GaveUp`."""
+        self._keep_latest()
+        if also is None:
+            return self._find()
+        literals = _literals(also)
+        if literals is not None:
+            # Use assumptions, because a push and pop costs more than solving.
+            return self._find([self._literal(literal) for literal in literals])
+        self._solver.push()
+        try:
+            self.require(also)
+            solution = self._find()
+            self._keep_latest()
+            return solution
+        finally:
+            self._solver.pop()
+
+    def require(self, formula: Formula) -> None:
+        """Assert the formula for all later queries."""
+        self._keep_latest()
+        new_terms: list[Any] = []
+        context = self._ctx.ref()
+        term = self._term(formula, new_terms)
+        self._z3.Z3_solver_assert(context, self._solver.solver, term)
+        for new_term in new_terms:
+            self._library.Z3_dec_ref(context, new_term)
+
+    def _keep_latest(self) -> None:
+        """Read the latest solution before the solver changes, if the caller may still use it."""
+        if (latest := self._latest()) is not None:
+            latest.read()
+
+    def symbol(self, name: str) -> tuple[Any, Any, Any]:
+        """Return the term, declaration and negation of a Boolean."""
+        return self._symbols.known.get(name) or self._symbols.make(name)
+
+    def true(self, model: Any, names: Sequence[str]) -> list[int]:
+        """Return the indices of the Booleans in `names` that are true in a z3 model."""
+        symbol, interpretation, truth = self.symbol, self._library.Z3_model_get_const_interp, self._truth
+        context, indices = self._ctx.ref(), []
+        for index, name in enumerate(names):
+            value = interpretation(context, model.model, symbol(name)[1])
+            # Treat an unassigned symbol as false. z3 interns terms, so comparing pointers is enough.
+            if value and value.value == truth:
+                indices.append(index)
+        return indices
+
+    def _literal(self, literal: str | No) -> Any:
+        """Return the raw z3 pointer of a symbol or its negation."""
+        return self.symbol(literal)[0] if isinstance(literal, str) else self.symbol(str(literal.part))[2]
+
+    def _find(self, assumed: Sequence[Any] = ()) -> Z3Model | None:
+        array = (self._z3.Ast * len(assumed))(*assumed)
+        handles = self._ctx.ref(), self._solver.solver
+        # `Solver.check` looks up the sort of each literal again.
+        check = partial(self._z3.Z3_solver_check_assumptions, *handles, len(assumed), array)
+        answer = before_deadline(self._limits, check, partial(self._z3.Z3_solver_interrupt, *handles))
+        if answer == self._z3.Z3_L_TRUE:
+            solution = Z3Model(self, self._solver.model)
+            self._latest = weakref.ref(solution)
+            return solution
+        if answer == self._z3.Z3_L_FALSE:
+            return None
+        reason = self._solver.reason_unknown()
+        if not any(word in reason for word in ("cancel", "resource")):
+            raise GaveUp(phrase("z3-gave-up", why=reason))
+        raise self._limits.exhausted()
+
+    def _term(self, formula: Formula, new_terms: list[Any]) -> Any:
+        """Convert a formula to a raw z3 term. The caller must release the terms appended to `new_terms`."""
+        if isinstance(formula, str):
+            return self.symbol(formula)[0]
+        context = self._ctx.ref()
+        if isinstance(formula, No):
+            if isinstance(formula.part, str):
+                return self.symbol(formula.part)[2]
+            term = self._library.Z3_mk_not(context, self._term(formula.part, new_terms))
+        else:
+            terms = [self._term(part, new_terms) for part in formula.parts]
+            array = (self._z3.Ast * len(terms))(*terms)
+            make = self._library.Z3_mk_and if isinstance(formula, Every) else self._library.Z3_mk_or
+            term = make(context, len(terms), array)
+        self._library.Z3_inc_ref(context, term)
+        new_terms.append(term)
+        return term
+
+
+def _literals(formula: Formula) -> list[str | No] | None:
+    """Return the literals of a conjunction of literals, or None for any other formula."""
+    if isinstance(formula, str):
+        return [formula]
+    if isinstance(formula, No):
+        if isinstance(formula.part, str):
+            return [formula]
+        if isinstance(formula.part, Some) and all(isinstance(part, str) for part in formula.part.parts):
+            return [No(part) for part in formula.part.parts]
+    elif isinstance(formula, Every):
+        parts = [_literals(part) for part in formula.parts]
+        if all(part is not None for part in parts):
+            return [literal for part in parts for literal in part or ()]
+    return None
+
+
+class Z3Model:
+    """A `momlint.analysers.solving.session.SolverModel`.
+
+    It reads z3's model on demand, which can take longer than solving.
+    """
+
+    def __init__(self, session: Z3Session, read: Callable[[], Any]) -> None:
+        self._session = session
+        self._read = read
+        self._model: Any = None
+
+    def read(self) -> Any:
+        """Return z3's model."""
+        if self._model is None:
+            self._model = self._read()
+        return self._model
+
+    def true(self, names: Sequence[str]) -> list[int]:
+        """Return the ascending indices of the Booleans in `names` that are true."""
+        return self._session.true(self.read(), names)

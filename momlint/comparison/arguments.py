@@ -1,0 +1,21 @@
+"""Defines the arguments of a run that the comparison uses."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+
+class ComparisonArguments(NamedTuple):
+    """The paths of a run, with defaults applied, and the options of ``check`` that have these names."""
+
+    paths: Sequence[str]
+    base: str | None
+    changed: bool
+    estates_only: bool
+    force_exclude: bool
+    values: Sequence[str]
+    var: Sequence[str]
+    var_file: Sequence[str]
+    #: Returns the merged values of some variable files. It raises `UsageError` if one is invalid.
+    read_variables: Callable[[Sequence[str]], dict[str, str]]

@@ -1,0 +1,311 @@
+"""Implements ``check --base``: compares the work tree with the revision that runs, and adds the effects to the report.
+
+The comparison runs in the main process, between grouping and checking. It copies the base only if an input may read
+an edited file.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from momlint.analysers.catalogue import selector_of
+from momlint.base.errors import UsageError
+from momlint.base.old_files import is_old, plain_name
+from momlint.base.phrasing import Phrase
+from momlint.base.read_cache import real_path
+from momlint.base.recording import paused
+from momlint.base.shell_words import shell_word
+from momlint.comparison.arguments import ComparisonArguments
+from momlint.comparison.connections.check import ConnectionCheck
+from momlint.comparison.renames.check import RenameCheck
+from momlint.comparison.revisions.affected import is_within, may_supply_values
+from momlint.comparison.revisions.base_copy import BaseCopy, text_of
+from momlint.comparison.revisions.edited_files import EditedFiles, edited_files, relative_name
+from momlint.comparison.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
+from momlint.comparison.revisions.moves import files_at, former_paths, moved_files
+from momlint.comparison.revisions.revision import blob_reader, copy_of_entries
+from momlint.comparison.uncompared import changed_submodules, moved_part
+from momlint.comparison.versions import FileVersions
+from momlint.findings import Finding, Problem, Proof, Report
+from momlint.findings.verdict import BASE_RUNS
+from momlint.lint import FileResult, Options, merge
+from momlint.lint.failures import guarded
+from momlint.lint.results import add_problem
+from momlint.readers.inputs.discovery.discover import STDIN
+from momlint.readers.inputs.discovery.ignored import IGNORED
+from momlint.readers.inputs.model import Unit, Workspace
+from momlint.readers.inputs.units import files_of
+from momlint.source.decoding import Text, decode
+
+if TYPE_CHECKING:
+    from momlint.comparison.effects.check import ChangeEffects
+
+#: The time limit allows for this many readings of each input.
+_READINGS = 10
+#: The reasons why a path may have no input, each with the field that names the path.
+_EMPTY_PATHS = {"nothing-found": "path", "no-such-input": "path", "no-input-matches": "pattern"}
+
+
+class BaseComparison:
+    """The comparison of one run. The constructor raises `UsageError` if the paths are not in one work tree.
+
+    `arguments` has the paths from the current folder, so that both revisions have the same file names.
+    """
+
+    def __init__(self, arguments: ComparisonArguments, ref: str, note: Callable[[str], None]) -> None:
+        paths = arguments.paths
+        if STDIN in paths:
+            raise UsageError("--base: standard input has no Git history; name a file or folder")
+        with paused():
+            self._repository = GitRepository.containing(paths[0])
+        self.arguments = arguments._replace(paths=[*map(self._relative, paths)])
+        self._ref, self._note = ref, note
+        self._copy: BaseCopy | None = None
+        self._effects: ChangeEffects | None = None
+        self._result = FileResult()
+        self._units: Sequence[Unit] = ()
+        self._kinds: Mapping[str, str] = {}
+        self._edited: set[str] = set()
+        #: The paths of the run that have inputs in the base.
+        self._former_paths: set[str] = set()
+        self._files: EditedFiles | None = None
+        self._renames: RenameCheck | None = None
+        #: Reads a file of the base that the copy may lack.
+        self._read_blob: Callable[[TreeEntry], bytes]
+
+    def may_matter(self, named_inputs: Mapping[str, str], options: Options) -> bool:
+        """Return whether the files of ``--changed`` may have an effect, even if no deployment reads them now."""
+        if named_inputs or any(map(may_supply_values, self.arguments.paths)):
+            return True
+        with paused(), blob_reader(self._repository, self._ref, options.max_bytes) as self._read_blob:
+            renames = self._rename_check(set(), options)
+            return bool(renames.replacements) or ConnectionCheck(renames, {}, options).edits_address
+
+    def explains(self, failure: str) -> bool:
+        """Return whether a failure only says that a path has lost its inputs."""
+        if not isinstance(failure, Phrase) or failure.reason not in _EMPTY_PATHS:
+            return False
+        return failure.fields[_EMPTY_PATHS[failure.reason]] in self._former_paths
+
+    @contextmanager
+    def comparing(self, kinds: Mapping[str, str], units: Sequence[Unit], options: Options) -> Iterator[None]:
+        """Find the effects on the run's inputs and units. Call `merge` inside the block, while the base is on disk."""
+        workspace = options.workspace()
+        self._copy, self._effects, self._result = None, None, FileResult()
+        used = {relative_name(file) for unit in units for file in files_of(unit, workspace)}
+        used.update(map(relative_name, (*self.arguments.var_file, *self.arguments.values)))
+        with ExitStack() as stack:
+            with paused():
+                edited = self._edited_files(options.max_bytes)
+                self._units, self._kinds, self._edited = units, kinds, {*edited.paths}
+                self._read_blob = stack.enter_context(blob_reader(self._repository, self._ref, options.max_bytes))
+                self._renames = self._rename_check(used, options)
+                uncompared = [*changed_submodules(self._repository, edited, self.arguments.paths, used, workspace)]
+                relevant = self._relevant(edited, used.union(kinds))
+                if relevant:
+                    former, parts = self._moved_paths(edited, workspace)
+                    uncompared += parts
+                    copying = copy_of_entries(self._repository, self._ref, edited.entries, options.max_bytes)
+                    self._copy = BaseCopy(stack.enter_context(copying), self.arguments, workspace)
+                    self._prepare(self._copy, edited, used, kinds, former)
+            if self._copy is not None:
+                compare = partial(self._compare, self._copy, relevant, kinds, units, options)
+                self._result = guarded(
+                    partial(workspace.in_time, compare, len(kinds) * _READINGS), min(relevant), options
+                )
+            for problem in uncompared:
+                add_problem(self._result, problem, os.curdir, options)
+            try:
+                yield
+            finally:
+                with paused():
+                    stack.close()
+
+    def merge(self, results: Iterable[FileResult], options: Options) -> Report:
+        """Build the report from the results of the units and the effects of the change."""
+        own, results = self._result, [*results]
+        versions = FileVersions(partial(self._text_of, options.workspace()))
+        with paused():
+            renamed = guarded(partial(self._find_renames, results, options), self.arguments.paths[0], options)
+            assert self._renames is not None
+            connections = ConnectionCheck(self._renames, self._kinds, options)
+            broken = guarded(partial(connections.check, self._copy), self.arguments.paths[0], options)
+        for found in (renamed, broken):
+            own.findings += found.findings
+            results.append(replace(found, findings=[]))
+        if self._effects is not None and self._effects.old_units:
+            lost = guarded(partial(self._find_regressions, results, options), min(self._edited), options)
+            own.findings += lost.findings
+            own.suppressions |= lost.suppressions
+            results.append(replace(lost, findings=[], suppressions={}))
+        own.findings = [_selected(finding, versions, options) for finding in own.findings]
+        own.findings = [finding for finding in own.findings if not versions.has_new_comment(finding)]
+        own.findings = connections.without_repeats(own.findings, results)
+        own.inputs = tuple({finding.file for finding in own.findings})
+        own.proof = Proof(
+            assumed={BASE_RUNS: 0},
+            judged_edits=self._effects.judged_edits if self._effects else 0,
+            unchecked_edits=_count_unchecked(own.findings),
+            lost_clients=sum(map(_is_lost_client, own.findings)),
+        )
+        own.sources |= _missing_sources(own, versions)
+        if self._effects is not None:
+            self._effects.apply_new_ignores(own)
+            results = self._effects.with_resulting_state(results, own.findings, options)
+        for result in results:
+            result.findings = [_selected(finding, versions, options) for finding in result.findings]
+            own.sources |= _missing_sources(result, versions)
+            # Only a finding of its own deployment can stop the proof of a requirement.
+            required = {entry.id for entry in result.proof.requirements}
+            result.findings += (finding for finding in own.findings if required.intersection(finding.concerns or ()))
+        return merge([*results, own], options)
+
+    def _rename_check(self, used: set[str], options: Options) -> RenameCheck:
+        read = partial(self._text_of, options.workspace())
+        return RenameCheck(self._edited_files(options.max_bytes), self.arguments, used, read, options)
+
+    def _find_renames(self, results: Sequence[FileResult], options: Options) -> FileResult:
+        assert self._renames is not None
+        return self._renames.check(self._units, results)
+
+    def _find_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
+        from momlint.comparison.regressions import Revisions, TouchedDeployments, find_regressions
+
+        assert self._copy is not None
+        assert self._effects is not None
+        new = TouchedDeployments(self._effects.new_units, self._kinds, options.workspace())
+        revisions = Revisions(self._copy, self._effects.old_units, new, self._edited, options)
+        return find_regressions(revisions, results, self._result.findings, options)
+
+    def _compare(
+        self, copy: BaseCopy, edited: set[str], kinds: Mapping[str, str], units: Sequence[Unit], options: Options
+    ) -> FileResult:
+        from momlint.comparison.effects import check as effects
+
+        result = FileResult()
+        if copy.workspace.variables != options.variables:  # Any input may use a value of ``--var-file``.
+            edited = edited.union(kinds)
+        self._effects = effects.ChangeEffects(copy, edited, kinds, units, options.workspace())
+        for problem in self._effects.problems():
+            add_problem(result, problem, min(edited), options)
+        return result
+
+    def _edited_files(self, max_bytes: int) -> EditedFiles:
+        self._files = self._files or self._list_edits(max_bytes)
+        return self._files
+
+    def _list_edits(self, max_bytes: int) -> EditedFiles:
+        if self._repository.precedes_history(self._ref):
+            self._note(f"--base: there is no commit at `{self._ref}` yet, so every file is new")
+            return EditedFiles()
+        edited = edited_files(self._repository, self._ref, max_bytes)
+        if self._repository.is_ahead(self._ref):
+            advice = f"merge them first, or use `--base {shell_word(f'{self._ref}...HEAD')}`"
+            self._note(f"--base: `{self._ref}` has commits that HEAD lacks, and they count as undone; {advice}")
+        return edited
+
+    def _relevant(self, edited: EditedFiles, used: set[str]) -> set[str]:
+        """Return the edited files that either revision may read."""
+        files = edited.deleted | {file for file in edited.paths if file in used or may_supply_values(file)}
+        if not self.arguments.changed:
+            return files
+        named = {*map(real_path, self.arguments.paths)}
+        return {file for file in files if is_within(file, named)}
+
+    def _moved_paths(self, edited: EditedFiles, workspace: Workspace) -> tuple[list[str], list[Problem]]:
+        """Return the old names of the run's paths, and a problem for each path that has only a part of a folder."""
+        paths = self.arguments.paths
+        new_paths = [] if self.arguments.changed else [path for path in paths if not files_at([path], edited.old_files)]
+        if not new_paths:
+            return [], []
+        moves = moved_files(edited.added, edited.deleted, partial(self._text_of, workspace))
+        unchecked = edited.present - files_at(paths, edited.present)
+        elsewhere = [moves.get(file, file) for file in unchecked if may_supply_values(file)]
+        followed, problems = [], []
+        for path in new_paths:
+            for former in sorted(former_paths(path, moves)):
+                if files_at([former], elsewhere):
+                    problems.append(moved_part(path, former, min(files_at([path], moves))))
+                else:
+                    followed.append(former)
+        return followed, problems
+
+    def _prepare(
+        self, copy: BaseCopy, edited: EditedFiles, used: set[str], kinds: Mapping[str, str], former: Sequence[str]
+    ) -> None:
+        """Add the files without a history to the copy, and find its inputs, also at the `former` paths."""
+        shared = copy.share(used.union(self._ignored_files(copy.workspace)) - edited.added)
+        for submodule in copy.submodules:
+            if any(is_within(file, [str(submodule)]) for file in shared):
+                self._note(f"--base: the changes in the submodule {relative_name(submodule)} are not checked")
+        paths = self.arguments.paths
+        searched = [os.curdir, *paths] if self.arguments.changed else [*paths, *former]
+        unsearched = {file for file in shared if kinds.get(file, IGNORED) == IGNORED}
+        self._former_paths = copy.search([*dict.fromkeys(searched)], unsearched, self.arguments)
+
+    def _ignored_files(self, workspace: Workspace) -> Iterator[str]:
+        """Yield the ignored files that may supply values, and the downloaded charts that Helm needs."""
+        for name in self._repository.ignored_paths():
+            path = self._repository.work_tree / name
+            if may_supply_values(name) or (workspace.render and path.match("charts/*.tgz")):
+                yield relative_name(path)
+            elif workspace.render and path.name == "charts":
+                yield from map(relative_name, path.glob("*.tgz"))
+
+    def _text_of(self, workspace: Workspace, file: str) -> Text | None:
+        if not is_old(file):
+            return text_of(file, workspace)
+        if self._copy and (text := self._copy.text_of(plain_name(file))):
+            return text
+        entry = self._edited_files(workspace.max_bytes).old_files.get(plain_name(file))
+        if entry is None or entry.mode in (SUBMODULE, SYMLINK):
+            return None
+        try:
+            return decode(self._read_blob(entry))[0]
+        except UsageError as error:  # No deployment needs the file, so the run goes on.
+            self._note(f"{error}; {plain_name(file)} is not compared")
+            return None
+
+    def _relative(self, path: str) -> str:
+        top = self._repository.work_tree
+        for candidate in (os.path.abspath(path), os.path.realpath(path)):
+            if Path(candidate).is_relative_to(top):
+                return relative_name(candidate)
+        raise UsageError(f"--base: {path} is outside the repository {top}")
+
+
+def _count_unchecked(findings: Iterable[Finding]) -> int:
+    """Count the edits that notes name as not compared. A note without fields is about one object or input."""
+    notes = (finding for finding in findings if finding.code == "MOM848" and not _is_lost_client(finding))
+    named = (finding.data.get("fields") for finding in notes)
+    return sum(len(fields) if isinstance(fields, tuple) else 1 for fields in named)
+
+
+def _is_lost_client(finding: Finding) -> bool:
+    return finding.reason == "client-no-longer-checked"
+
+
+def _selected(finding: Finding, versions: FileVersions, options: Options) -> Finding:
+    """Move a finding from the base to the work tree, where the settings for its file apply."""
+    if not is_old(finding.file):
+        return finding
+    moved = versions.in_work_tree(finding)
+    return replace(moved, is_hidden=moved.is_hidden or not options.selects_in(moved.file, selector_of(moved)))
+
+
+def _missing_sources(result: FileResult, versions: FileVersions) -> dict[str, Sequence[str]]:
+    """Return the lines of the old files in a result's findings, and of the other files that it lacks."""
+    files = {file for finding in result.findings for file in _files_in(finding)}
+    missing = (file for file in files if is_old(file) or file not in result.sources)
+    return {file: text.lines for file in missing if (text := versions.shown(file))}
+
+
+def _files_in(finding: Finding) -> Iterator[str]:
+    yield from (finding.file, finding.stable_location[0])
+    yield from (place.file for place in (*finding.related, *finding.steps))

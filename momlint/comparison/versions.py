@@ -1,0 +1,92 @@
+"""Relates findings to the two versions of a file that ``check --base`` compares."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from difflib import SequenceMatcher
+from functools import cache
+
+from momlint.base.old_files import is_old, old_name, plain_name
+from momlint.findings import Finding, Position, Related, Span
+from momlint.lint.options import covers
+from momlint.lint.selection import CHANGE_RULES
+from momlint.model.network.comments import suppressions_of
+from momlint.source.decoding import Text
+from momlint.source.suppressions import Suppression
+
+_COMMENT_SIGNS = ("#", "//")
+
+
+class FileVersions:
+    """The old and new texts. `read` takes a name or an `old_name`, and returns None if there is no such version."""
+
+    def __init__(self, read: Callable[[str], Text | None]) -> None:
+        self.text_of = cache(read)
+        self._blocks = cache(self._compare)
+
+    def shown(self, file: str) -> Text | None:
+        """Return the text that a report quotes under a name. A deleted file has only its old text."""
+        return self.text_of(file) or self.text_of(old_name(file))
+
+    def in_work_tree(self, finding: Finding) -> Finding:
+        """Move a finding from the base to the place where its text was removed. A deleted file keeps its lines."""
+        if not is_old(finding.file):
+            return finding
+        file, line = plain_name(finding.file), finding.span.start.line
+        moved = replace(finding, file=file, anchor=finding.stable_location)
+        text = self.text_of(file)
+        if text is None:
+            return replace(moved, label="the change deletes this file")
+        if (old_text := self.text_of(finding.file)) is not None and old_text.lines == text.lines:
+            return moved
+        label, new_line = "removed before this line", len(text.lines) + 1
+        for is_equal, old_lines, new_lines in self._blocks(file):
+            if line in old_lines:
+                new_line = new_lines.start + (line - old_lines.start if is_equal else 0)
+                label = "the change is here" if new_lines else label
+        if new_line > len(text.lines):
+            label, new_line = "removed after this line", max(len(text.lines), 1)
+        content = "".join(text.lines[new_line - 1 : new_line])
+        start = Position(new_line, len(content) - len(content.lstrip()) + 1)
+        old_place = Related(finding.file, finding.span, finding.label or "in the base")
+        return replace(moved, span=Span(start, start), label=label, related=(old_place, *finding.related))
+
+    def has_new_comment(self, finding: Finding) -> bool:
+        """Return whether a comment that the base lacks suppresses a finding. An older one accepted another change."""
+        text = self.text_of(finding.file)
+        if text is None or finding.code not in CHANGE_RULES:
+            return False
+        for comment in suppressions_of(text, _COMMENT_SIGNS):
+            is_named = any(code == finding.rule or covers(code, finding.code) for code in comment.codes)
+            is_placed = finding.span.start.line in (comment.line, comment.target)
+            if is_named and is_placed and _wording(comment, text) not in self._old_comments(finding, comment):
+                return True
+        return False
+
+    def _old_comments(self, finding: Finding, comment: Suppression) -> Iterator[str]:
+        """Yield the comments of the base at the place of a new comment, and at the old lines of its finding."""
+        places = [(place.file, {place.span.start.line}) for place in finding.related if is_old(place.file)]
+        for is_equal, old_lines, new_lines in self._blocks(finding.file):
+            if comment.line in new_lines:
+                lines = {old_lines[comment.line - new_lines.start]} if is_equal else {*old_lines}
+                places.append((old_name(finding.file), lines))
+        for file, lines in places:
+            if (text := self.text_of(file)) is not None:
+                comments = suppressions_of(text, _COMMENT_SIGNS)
+                yield from (_wording(old, text) for old in comments if old.line in lines or old.target in lines)
+
+    def _compare(self, file: str) -> list[tuple[bool, range, range]]:
+        """Return the blocks of a file: whether each is unchanged, and its old and new line numbers."""
+        old, new = self.text_of(old_name(file)), self.text_of(file)
+        if old is None or new is None:
+            return []
+        return [
+            (tag == "equal", range(old_start + 1, old_end + 1), range(new_start + 1, new_end + 1))
+            for tag, old_start, old_end, new_start, new_end in SequenceMatcher(None, old.lines, new.lines).get_opcodes()
+        ]
+
+
+def _wording(comment: Suppression, text: Text) -> str:
+    """Return a comment with the reason that follows it, without its sign and white space."""
+    return "".join(text.lines[comment.line - 1][comment.span.start.column - 1 :].split()).lstrip("#/")

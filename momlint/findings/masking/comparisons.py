@@ -1,0 +1,120 @@
+"""Masks the source lines that a comparison quotes, except for the parts that are known to be harmless.
+
+``JVM_ARGS: -Dpin=4711`` becomes ``JVM_ARGS: **********``, and ``partitions: 6`` stays. A line keeps its
+length, its keys, the values that `is_harmless` accepts, and the names that the finding states anyway.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Final, overload
+
+from momlint.base.old_files import is_old
+from momlint.findings import Finding
+from momlint.findings.masking.harmless import is_harmless
+from momlint.findings.masking.text import MASK
+
+_UNKNOWN_KEY_RULES: Final = ("MOM813", "MOM814", "MOM816", "MOM840")
+#: Indentation, list markers, brackets and separators, and the words that introduce a variable.
+_STRUCTURE: Final = re.compile(r"(?:[\s{}\[\],]|- |(?:export|ENV|ARG) )*+")
+#: A part of a key has letters and at most two digits. That rules out most of a secret on a line of its own.
+_NAME: Final = r"(?:[A-Za-z]++\d{0,2}+|\d{1,2}+)(?:[._/-]++(?:[A-Za-z]++\d{0,2}+|\d{1,2}+))*+"
+#: A key with its separator. Only a name of several parts may have a space for that, as in `max_queued_bytes 100`.
+_KEY: Final = re.compile(
+    rf"""(?P<quote>["']?)(?P<name>{_NAME})(?:(?P=quote)\s*+(?::(?=[\s"{{\[]|$)|=(?=[^=]))|=(?=[^=]))\s*+"""
+    rf"|(?=[a-z]++_)(?P<spaced>{_NAME}) ++|(?P<directive>listener|topic|connection|persistence) ++"
+)
+#: The first line of a block in HCL, such as `resource "kafka_topic" "orders" {`.
+_BLOCK: Final = re.compile(r"""\s*+[a-z_]++(?: ++"[\w.-]++")*+ ++\{""")
+_QUOTED: Final = r""""(?:[^"\\]|\\.)*+"|'(?:[^']|'')*+'"""
+#: A value inside brackets: a list of scalars, or a scalar.
+_INNER_VALUE: Final = re.compile(rf"\[[^\[\]{{}}=]*+\]|(?:{_QUOTED}|\$\{{[^}}]*+\}}|[^,}}\]])*+")
+_COMMENT: Final = re.compile(r"\s++(?:#|//) .*")
+#: A value that only refers to other text: a variable, an anchor or the start of a block scalar.
+_REFERENCE: Final = re.compile(r"""["']?(?:\$\{[\w.]++\}|(?:var|local|each)\.[\w.]++)["']?,?|[|>][+-]?""")
+_WORD: Final = re.compile(r"""[^\s"',\[\]{}]++""")
+
+
+def quotable_sources(finding: Finding, sources: Mapping[str, Sequence[str]]) -> dict[str, Sequence[str]]:
+    """Return the masked lines of a finding's files. The lines of an ordinary finding stay as they are."""
+    is_rename = "old_name" in finding.data
+    # A rename has masked the other literals on its lines.
+    has_known_names = is_rename and finding.data["old_name"] != MASK
+    compares_values = is_rename or {"effect", "address"} <= finding.data.keys()
+    compares_values |= _is_about_unknown_key(finding, sources.get(finding.file, ()))
+    quotable: dict[str, Sequence[str]] = {}
+    for file in {finding.file, *(place.file for place in (*finding.related, *finding.steps))} & sources.keys():
+        is_compared = not has_known_names and (compares_values or is_old(file))
+        quotable[file] = _ComparedLines(sources[file], _stated_names(finding)) if is_compared else sources[file]
+    return quotable
+
+
+def _is_about_unknown_key(finding: Finding, lines: Sequence[str]) -> bool:
+    """Return whether a finding names a key that momlint or the broker does not know. Its value may be anything."""
+    line, column = finding.span.start
+    if finding.code not in _UNKNOWN_KEY_RULES or line > len(lines):
+        return False
+    key = re.match(r"""["']?([\w.-]++)""", lines[line - 1][column - 1 :])
+    return key is not None and key[1] in _stated_names(finding)
+
+
+def _stated_names(finding: Finding) -> set[str]:
+    quotes = [*finding.message.split("`")[1::2], str(finding.data.get("address", ""))]
+    return {*quotes, *(part for quote in quotes for part in re.split(r"""[\s./"\[\]]""", quote))}
+
+
+class _ComparedLines(Sequence[str]):
+    """The lines of a file. Each is masked when it is read."""
+
+    def __init__(self, lines: Sequence[str], names: Collection[str]) -> None:
+        self._lines, self._names = lines, names
+
+    def __len__(self) -> int:
+        return len(self._lines)
+
+    @overload
+    def __getitem__(self, index: int) -> str: ...
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[str]: ...
+    def __getitem__(self, index: int | slice) -> str | Sequence[str]:
+        if isinstance(index, slice):
+            return [harmless_parts(line, self._names) for line in self._lines[index]]
+        return harmless_parts(self._lines[index], self._names)
+
+
+def harmless_parts(line: str, names: Collection[str] = ()) -> str:
+    """Return a line with asterisks for each word that may be a secret. The words in `names` are harmless."""
+
+    def shown(word: re.Match[str]) -> str:
+        return word[0] if word[0].removesuffix(":") in names else "*" * len(word[0])
+
+    return "".join(text if is_shown else _WORD.sub(shown, text) for text, is_shown in _parts(line))
+
+
+def _parts(line: str) -> Iterator[tuple[str, bool]]:
+    """Divide a line into parts, each with whether it is harmless."""
+    header = _BLOCK.match(line)
+    offset = header.end() if header else 0
+    yield line[:offset], True
+    is_in_brackets = header is not None
+    while offset < len(line):
+        structure = _STRUCTURE.match(line, offset)
+        assert structure is not None
+        is_in_brackets |= "{" in structure[0]
+        key = _KEY.match(line, structure.end())
+        start = key.end() if key else structure.end()
+        yield line[offset:start], True
+        if key and re.match(r"\[?\s*\{", line[start:]):
+            offset = start
+            continue
+        inner = _INNER_VALUE.match(line, start) if key and is_in_brackets else None
+        comment = _COMMENT.search(line, start)
+        line_end = comment.start() if key and comment else len(line)
+        offset = inner.end() if inner else line_end
+        value = line[start:offset]
+        name = key and (key["name"] or key["spaced"] or key["directive"])
+        yield value, bool(name and (_REFERENCE.fullmatch(value) or is_harmless(name, value.strip(" \"',"))))
+        if not inner:
+            yield line[offset:], False
+            return

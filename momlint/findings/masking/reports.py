@@ -1,0 +1,155 @@
+"""Mask the findings, verdict, source lines and error messages of a report."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields, replace
+from functools import cache
+from typing import Any
+
+from momlint.compat.wording import rewritten
+from momlint.findings import Finding, Problem, Report
+from momlint.findings.masking.text import MASK, MaskedLines, map_strings, mask, mask_data, mask_lines
+from momlint.findings.verdict import Verdict
+
+#: The rules for syntax errors. Their messages can quote any text near the error.
+_SYNTAX_ERRORS = frozenset({"MOM101", "MOM813"})
+#: The number of characters on each side of a finding that are searched for the text that it quotes.
+_NEARBY = 2000
+
+
+def mask_report(report: Report) -> None:
+    """Mask the secrets in `report` in place. A source file is scanned only if it has a finding or is read later."""
+    report.sources = {file: mask_lines(lines) for file, lines in report.sources.items()}
+    cached = cache(mask)
+    report.findings = [mask_finding(finding, report.sources, cached) for finding in report.findings]
+    report.known = [mask_finding(finding, report.sources, cached) for finding in report.known]
+    report.verdict = _mask_verdict(report.verdict, cached)
+    report.failures = [rewritten(failure, mask) for failure in report.failures]
+    report.proof.external = mask_data(report.proof.external)
+    report.proof.external_resources = tuple((noun, mask(name)) for noun, name in report.proof.external_resources)
+    report.uncertified = mask_data(report.uncertified)
+    report.sections = [
+        replace(section, title=mask(section.title), lines=mask_data(section.lines), data=mask_data(section.data))
+        for section in report.sections
+    ]
+
+
+def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
+    requirements = tuple(
+        requirement._replace(
+            topic=mask_text(requirement.topic),
+            reason=mask_text(requirement.reason),
+            clients=tuple(client._replace(name=mask_text(client.name)) for client in requirement.clients),
+        )
+        for requirement in verdict.requirements
+    )
+    assumptions = tuple(
+        assumption._replace(condition=mask_text(assumption.condition)) for assumption in verdict.assumptions
+    )
+    census = tuple(
+        entry._replace(name=mask_text(entry.name), reason=mask_text(entry.reason), advice=mask_text(entry.advice))
+        for entry in verdict.census
+    )
+    deployments = tuple(
+        entry._replace(
+            name=mask_text(entry.name),
+            result=mask_text(entry.result),
+            guesses=tuple((condition, mask_text(clause)) for condition, clause in entry.guesses),
+        )
+        for entry in verdict.deployments
+    )
+    exemptions = tuple(
+        route._replace(
+            topic=route.topic and mask_text(route.topic),
+            publisher=mask_text(route.publisher),
+            subscriber=mask_text(route.subscriber),
+            colour=route.colour and mask_text(route.colour),
+        )
+        for route in verdict.exemptions
+    )
+    return verdict._replace(
+        requirements=requirements,
+        assumptions=assumptions,
+        census=census,
+        deployments=deployments,
+        exemptions=exemptions,
+    )
+
+
+def mask_finding(
+    finding: Finding, sources: Mapping[str, Sequence[str]], mask_text: Callable[[str], str] = mask
+) -> Finding:
+    """Return `finding` without secrets. Pass results of `mask_lines` as `sources` to scan each file only once."""
+    clean = _cleaner(finding, sources.get(finding.file, ()), mask_text)
+    witness = finding.witness
+    if witness is not None:
+        witness = replace(
+            witness, **{field.name: map_strings(getattr(witness, field.name), clean) for field in fields(witness)}
+        )
+    steps = tuple(replace(step, message=clean(step.message)) for step in finding.steps)
+    return replace(finding, witness=witness, steps=steps, **_common_fields(finding, clean))
+
+
+def mask_problem(problem: Problem, lines: Sequence[str]) -> Problem:
+    """Return `problem` without secrets. `lines` are the lines of its file."""
+    return replace(problem, **_common_fields(problem, _cleaner(problem, lines, mask)))
+
+
+def _common_fields(finding: Finding | Problem, clean: Callable[[str], str]) -> dict[str, Any]:
+    """Return the masked values of the fields that findings and problems share."""
+    return {
+        "message": rewritten(finding.phrase if isinstance(finding, Finding) else finding.message, clean),
+        "help": clean(finding.help),
+        "label": clean(finding.label),
+        "data": map_strings(finding.data, clean),
+        "related": tuple(replace(related, message=clean(related.message)) for related in finding.related),
+    }
+
+
+def _cleaner(finding: Finding | Problem, lines: Sequence[str], mask_text: Callable[[str], str]) -> Callable[[str], str]:
+    """Return a function that masks any text of `finding`, including its quotations from `lines`."""
+    quotes = _secret_quotes(finding, mask_lines(lines))
+    if not quotes:
+        return mask_text
+    return lambda text: mask_text("`".join(quotes.get(part, part) for part in text.split("`")))
+
+
+def _secret_quotes(finding: Finding | Problem, lines: MaskedLines) -> dict[str, str]:
+    """Map each piece of source text that `finding` quotes from a secret to its masked form.
+
+    A message can quote a value without its setting name, or cut a URL before the ``@``. Only the position in the file
+    shows that such text is secret. Comparing values alone would also mask a broker whose name equals a password.
+    """
+    line, column = finding.span.start
+    if not 1 <= line <= len(lines) or lines.text is lines.original_text:
+        return {}
+    offset = lines.starts[line - 1] + column - 1
+    window = slice(max(0, offset - _NEARBY), offset + _NEARBY)
+    original, masked = lines.original_text[window], lines.text[window]
+    if original == masked:
+        return {}
+    offset -= window.start
+    inside_secret = original[offset : offset + 2] != masked[offset : offset + 2]
+    texts = [finding.message, finding.help, finding.label, *(related.message for related in finding.related)]
+    quotes = {quote for text in texts for quote in text.split("`")[1::2]}
+    quotes.update(value for value in finding.data.values() if isinstance(value, str))
+    masked_quotes = {}
+    for quote in quotes:
+        if not any(map(str.isalnum, quote)):
+            continue
+        # Excerpts have their white space collapsed, and may end in an ellipsis.
+        pattern = r"\s+".join(map(re.escape, quote.removesuffix("…").split()))
+        nearest = min(re.finditer(pattern, original), key=lambda match: abs(match.start() - offset), default=None)
+        if nearest is None:
+            if inside_secret and finding.code in _SYNTAX_ERRORS:
+                masked_quotes[quote] = MASK  # The quoted text was decoded from Base64.
+            continue
+        shown = masked[nearest.start() : nearest.end()]
+        if shown == nearest[0]:
+            continue  # The quoted text contains no secret.
+        is_syntax_error = finding.code in _SYNTAX_ERRORS and quote not in masked
+        if inside_secret or is_syntax_error or shown.strip("*"):
+            masked_quotes[quote] = re.sub(r"\*+", MASK, " ".join(shown.split()))
+    return masked_quotes

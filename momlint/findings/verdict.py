@@ -1,0 +1,290 @@
+"""Defines the verdict of a run as a record. `momlint.lint.verdict` decides it, and the reports only word it."""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Literal, NamedTuple, TypeAlias
+
+from momlint.findings.census import CensusEntry
+
+
+class Status(enum.StrEnum):
+    """The outcome of a run. `FAILED` differs from `NOT_PROVED` only in that a reported finding fails the run."""
+
+    PROVED = "proved"
+    FAILED = "failed"
+    NOT_PROVED = "not-proved"
+    INCOMPLETE = "incomplete"
+    UNDECIDED = "undecided"
+    NOTHING_TO_PROVE = "nothing-to-prove"
+
+
+class State(enum.StrEnum):
+    """What the checks showed about a property or a requirement, from the worst result to the best."""
+
+    FAILS = "fails"
+    DOUBTED = "doubted"
+    UNDECIDED = "undecided"
+    DEPENDS_ON_GAP = "depends-on-gap"
+    UNCHECKED = "unchecked"
+    HOLDS = "holds"
+
+
+class Condition(enum.StrEnum):
+    """What a message needs to cross a link, in the order in which it needs them."""
+
+    START = "start"
+    CONNECT = "connect"
+    LOGIN = "login"
+    PERMISSION = "permission"
+    FILTER = "filter"
+    ACCEPT = "accept"
+
+
+class Standing(enum.StrEnum):
+    """What the input shows about a `Condition` of one link."""
+
+    MET = "met"
+    BROKEN = "broken"
+    ASSUMED = "assumed"
+
+
+class Unshown(enum.StrEnum):
+    """A part of an assumed connection that the input does not show. The values name the assumptions about a client."""
+
+    NETWORK = "client-network"
+    PORT = "client-port"
+    TLS = "client-tls"
+    ADVERTISED = "client-advertised"
+
+
+class Property(enum.StrEnum):
+    """A kind of statement that momlint proves."""
+
+    LOOP_FREEDOM = "loop-freedom"
+    DUPLICATE_FREEDOM = "duplicate-freedom"
+    DELIVERY = "delivery"
+    DURABILITY = "durability"
+    FORBIDDEN_DELIVERY = "forbidden-delivery"
+    FAULT_TOLERANCE = "fault-tolerance"
+    BUDGETS = "budgets"
+    SPECIFICATIONS = "specifications"
+    ORDERING = "ordering"
+    CLIENT_PROPERTIES = "client-properties"
+    CLIENT_ACCESS = "client-access"
+    INTERNAL_ROUTING = "internal-routing"
+    LINKS = "links"
+
+
+#: The properties that an entry of ``topics`` can require.
+REQUIRED = frozenset(
+    {Property.DELIVERY, Property.DURABILITY, Property.FORBIDDEN_DELIVERY, Property.FAULT_TOLERANCE, Property.BUDGETS}
+)
+
+
+class Evidence(NamedTuple):
+    """A finding or gap behind a state. It `is_hidden` if the report omits it, for example because of a baseline."""
+
+    code: str
+    file: str
+    line: int
+    is_hidden: bool = False
+    #: Whether the finding only questions an exemption. It then prevents no certificate.
+    is_acceptable: bool = False
+
+
+class SolverCheck(enum.StrEnum):
+    """What the SMT solver did for a property, from the least to the most."""
+
+    NONE = "none"
+    #: It answered only some of the property's queries.
+    PARTIAL = "partial"
+    #: For some queries, it only checked a witness that the graph engine supplied.
+    WITNESS = "witness"
+    #: It searched for a counterexample to every query.
+    SEARCH = "search"
+
+
+class Credit(NamedTuple):
+    """The engines that checked a query or a property, and the part of the SMT solver in that."""
+
+    engines: tuple[str, ...] = ()
+    solver: SolverCheck = SolverCheck.NONE
+
+    def joined(self, other: Credit) -> Credit:
+        """Return the credit for a result that needs both parts."""
+        solver = min(self.solver, other.solver, key=list(SolverCheck).index)
+        if solver is SolverCheck.NONE and self.solver is not other.solver:
+            solver = SolverCheck.PARTIAL
+        return Credit(tuple(sorted({*self.engines, *other.engines})), solver)
+
+
+def add_credit(by_property: dict[Property, Credit], names: Iterable[Property], credit: Credit) -> None:
+    """Record the credit of one more part of some properties."""
+    for name in names:
+        by_property[name] = by_property.get(name, credit).joined(credit)
+
+
+def add_credits(total: dict[Property, Credit], part: Mapping[Property, Credit]) -> None:
+    """Record the credits of another part of an analysis."""
+    for name, credit in part.items():
+        add_credit(total, [name], credit)
+
+
+def counted_credit(engines: Iterable[str], *, solved: int, asked: int) -> Credit:
+    """Return the credit for a property of whose `asked` queries the solver searched a number."""
+    solver = SolverCheck.SEARCH if solved >= asked else SolverCheck.PARTIAL
+    return Credit(tuple(sorted(engines)), solver if solved else SolverCheck.NONE)
+
+
+class PropertyState(NamedTuple):
+    """The state of one property in all checked deployments, and the engines that checked it."""
+
+    name: Property
+    state: State
+    findings: tuple[Evidence, ...] = ()
+    engines: tuple[str, ...] = ()
+    solver: SolverCheck = SolverCheck.NONE
+
+
+#: The keys of an entry of ``topics`` that can list a client.
+ClientRole: TypeAlias = Literal["publishers", "subscribers", "never"]
+
+
+class RequiredClient(NamedTuple):
+    """A client in an entry of ``topics``, the key that lists it, and the conditions that are `assumed` of it."""
+
+    name: str
+    role: ClientRole
+    assumed: tuple[str, ...] = ()
+
+
+class ReachingClient(NamedTuple):
+    """A client that reaches all its brokers, and the conditions that are `assumed` of it."""
+
+    name: str
+    assumed: tuple[str, ...] = ()
+
+
+class RequirementState(NamedTuple):
+    """The state of one entry of ``topics``. `reason` is a clause that explains why it does not hold.
+
+    `routes` counts the pairs of a publisher and a subscriber, and `forbidden` the pairs that ``never`` names. `exempt`
+    counts the routes that need not deliver in a failure scenario, once for each scenario.
+    """
+
+    topic: str
+    file: str
+    line: int
+    state: State
+    reason: str = ""
+    findings: tuple[Evidence, ...] = ()
+    routes: int = 0
+    forbidden: int = 0
+    exempt: int = 0
+    clients: tuple[RequiredClient, ...] = ()
+
+
+#: Why a route is exempt: one of its ends is down without a failover target, no path joins its ends, or a failure that
+#: ``tolerate`` covers stops one of them.
+ExemptionReason: TypeAlias = Literal["publisher-down", "subscriber-down", "no-path", "tolerated-failure"]
+
+
+class ExemptRoute(NamedTuple):
+    """A required route that need not deliver in the failure scenario `colour`.
+
+    `topic` is None in a topology without topics. `colour` is None for the failures that ``tolerate`` covers.
+    """
+
+    topic: str | None
+    publisher: str
+    subscriber: str
+    colour: str | None
+    reason: ExemptionReason
+
+
+#: The condition that accepted findings exempt some routes.
+ACCEPTED_EXEMPTIONS = "accepted-exemptions"
+#: The condition that every run with ``--base`` assumes.
+BASE_RUNS = "base-runs"
+
+
+class Assumption(NamedTuple):
+    """A condition that a proof needs and that no check established, with the number of links that need it."""
+
+    condition: str
+    links: int = 0
+
+
+class Omission(enum.StrEnum):
+    """Why a verdict does not cover a declared link."""
+
+    #: Neither the destination nor a policy for it is in the input.
+    EXTERNAL_DESTINATION = "external-destination"
+    #: The destination is of a type that momlint does not check, such as an HTTPS endpoint.
+    UNCHECKED_TARGET_TYPE = "unchecked-target-type"
+    #: Something that momlint did not read may hold the grant that the link needs.
+    GRANT_ELSEWHERE = "grant-elsewhere"
+    UNKNOWN_POLICY = "unknown-policy"
+    UNKNOWN_FILTER = "unknown-filter"
+    UNKNOWN_VALUE = "unknown-value"
+    #: The product's documentation does not specify what happens.
+    UNDOCUMENTED = "undocumented"
+
+
+class Coverage(NamedTuple):
+    """Counts the links that a managed service declares. A link is covered if it was found sound or faulty."""
+
+    covered: int = 0
+    #: The number of links that are not covered, for each reason that occurs, in the order of `Omission`.
+    omitted: tuple[tuple[Omission, int], ...] = ()
+    #: The links whose two ends the input declares, and those of them that are covered.
+    internal: int = 0
+    internal_covered: int = 0
+
+    @property
+    def declared(self) -> int:
+        """Return the number of all declared links."""
+        return self.covered + sum(number for _, number in self.omitted)
+
+
+def total_coverage(parts: Iterable[Coverage]) -> Coverage:
+    """Add up the coverage of several links or inputs."""
+    covered = internal = internal_covered = 0
+    omitted: Counter[Omission] = Counter()
+    for part in parts:
+        covered += part.covered
+        internal += part.internal
+        internal_covered += part.internal_covered
+        omitted.update(dict(part.omitted))
+    reasons = tuple((reason, omitted[reason]) for reason in Omission if omitted[reason])
+    return Coverage(covered, reasons, internal, internal_covered)
+
+
+class DeploymentState(NamedTuple):
+    """The verdict of one deployment or topology file. `name` is a path, and `result` is a sentence."""
+
+    name: str
+    status: Status
+    services: int
+    result: str
+    #: The files with the values that its charts were rendered with.
+    values: tuple[str, ...] = ()
+    #: The assumed conditions that stand for guesses, each with a clause that says what was guessed.
+    guesses: tuple[tuple[str, str], ...] = ()
+
+
+class Verdict(NamedTuple):
+    """What a run proved. A property that is absent was neither checked nor refuted."""
+
+    status: Status = Status.NOTHING_TO_PROVE
+    properties: tuple[PropertyState, ...] = ()
+    requirements: tuple[RequirementState, ...] = ()
+    assumptions: tuple[Assumption, ...] = ()
+    coverage: Coverage = Coverage()
+    census: tuple[CensusEntry, ...] = ()
+    #: The failed ones come first, and then those with the most services.
+    deployments: tuple[DeploymentState, ...] = ()
+    exemptions: tuple[ExemptRoute, ...] = ()

@@ -1,4 +1,0 @@
-"""Collects the brokers of a run, and the evidence that they belong to one deployment.
-
-`momlint.inputs.grouping` uses both. Start with `candidates`.
-"""

@@ -1,0 +1,113 @@
+"""Verify a certificate file: read its records, compare the file digests and check the claims.
+
+``momlint verify`` calls `read_records`, and then `accept` for each record.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from momlint.analysers.digests import seen_from
+from momlint.analysers.routed.certificate.claims import check_record, digest
+from momlint.analysers.routed.certificate.form import (
+    InvalidCertificate,
+    ProvedCounts,
+    is_legacy,
+    read,
+)
+from momlint.base.access import Access, read_regular
+from momlint.base.errors import UsageError
+from momlint.readers.inputs.opening import open_file
+
+if TYPE_CHECKING:
+    from momlint.model.topology import LoadedTopology
+
+_LEGACY_ADVICE = (
+    "; this certificate has the format of an earlier release, which assumed that all routes are recomputed after a "
+    "failure; write a new one with `momlint check --certificate`"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class VerifiedRecord:
+    """A verified record: its file, the topology's name and the proved counts. It does not cover `takeover`."""
+
+    file: str
+    topology: str
+    shown: ProvedCounts
+    has_takeover: bool = False
+
+
+def read_records(path: str) -> list[dict[str, Any]]:
+    """Return the records of the certificate at `path`. Raise `InvalidCertificate` or `OSError` on failure."""
+    # A certificate grows with its topologies, so the usual file size limit does not apply.
+    return read(read_regular(path, None))
+
+
+def accept(record: Mapping[str, Any], folder: str) -> VerifiedRecord:
+    """Check one routing record of a certificate in `folder`.
+
+    Raise `InvalidCertificate` if it is invalid, and `UsageError` if its topology uses Parquet and pyarrow is missing.
+    """
+    main, loaded = open_record(record, folder)
+    topology = loaded.topology
+    assert topology is not None
+    try:
+        return VerifiedRecord(main, topology.name, check_record(topology, record), has_takeover=bool(topology.takeover))
+    except InvalidCertificate as error:
+        advice = _LEGACY_ADVICE if is_legacy(record) else ""
+        raise InvalidCertificate(f"{main}: `{topology.name}`: {error}{advice}") from error
+
+
+def open_record(record: Mapping[str, Any], folder: str) -> tuple[str, LoadedTopology]:
+    """Return the file and the topology that a record names.
+
+    Raise `InvalidCertificate` if any source file has changed.
+    """
+    file, sources, document = record.get("file"), record.get("sources"), record.get("document")
+    if not isinstance(file, str) or not isinstance(sources, list) or type(document) is not int:
+        raise InvalidCertificate("a certificate record does not name its topology")
+    for entry in sources:
+        match entry:
+            case [str(name), str(wanted)]:
+                if digest(_resolve_path(folder, name)) != wanted:
+                    raise InvalidCertificate(f"`{_resolve_path(folder, name)}` has changed: its SHA-256 is different")
+            case _:
+                raise InvalidCertificate("a certificate record does not name its files")
+    named = [entry[0] for entry in sources]
+    main = _resolve_path(folder, file)
+    if not named or named[0] != file:
+        raise InvalidCertificate(f"a record has no digest for `{main}`")
+    loaded = _load(main, document)
+    topology = loaded.topology
+    if topology is None:
+        raise InvalidCertificate(f"`{main}` has no valid topology in document {document}")
+    used = list(dict.fromkeys(seen_from(folder, source.file) for source in loaded.sources))
+    if used != named:
+        raise InvalidCertificate(f"`{main}` now uses other files: {', '.join(used)}")
+    return main, loaded
+
+
+def _load(file: str, document: int) -> LoadedTopology:
+    # No root folder is needed: the caller rejects any file whose digest the certificate does not list.
+    topologies: Sequence[LoadedTopology] = open_file(file, Access(None)).topologies
+    if not 0 <= document < len(topologies):
+        raise InvalidCertificate(f"`{file}` has no document {document}")
+    loaded = topologies[document]
+    if loaded.topology is not None and loaded.topology.recovery_file is not None:
+        from momlint.analysers.routed.recovery.arrow import INSTALL, is_parquet, why_no_parquet
+        from momlint.analysers.routed.recovery.attach import attach_recovery
+
+        path = loaded.topology.recovery_file
+        reason = why_no_parquet() if is_parquet(path) else None
+        if reason is not None:  # a missing library does not make the certificate invalid
+            raise UsageError(f"{file}: `{path}` cannot be read: {reason}; {INSTALL}")
+        attach_recovery(loaded)
+    return loaded
+
+
+def _resolve_path(folder: str, name: str) -> str:
+    return os.path.normpath(os.path.join(folder, name)).replace(os.sep, "/")

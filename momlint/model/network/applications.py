@@ -1,0 +1,145 @@
+"""Defines the facts about applications, and about what a broker lets them do.
+
+An application is a container or a scaler that uses a broker. It has no nodes and no routes, so it takes no part in
+linking. None always means that the repository does not show a value. `momlint.readers.checks.applications` checks the
+facts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+from momlint.model.facts.client_options import ClientOption
+from momlint.model.facts.clients import ClientGrant, ClientProtocol, Direction, Filters, NameKind
+from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.stores import Location
+from momlint.model.network.broker import Broker
+from momlint.model.network.hop_facts import Connection
+from momlint.model.network.locations import At
+from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.network.rights import Login
+
+
+class ApplicationUse(NamedTuple):
+    """A name in an application's settings. `direction` is empty unless the key shows it."""
+
+    kind: NameKind
+    name: str | None
+    at: At
+    direction: Direction = ""
+
+
+class SettingsFault(NamedTuple):
+    """Why an application cannot use one of its own files or values. `why` is a phrase."""
+
+    at: At
+    why: str
+    advice: str
+    doubt: str
+
+
+class ClientSession(NamedTuple):
+    """What an application does at one broker. `at` locates its address, or else the setting that implies the broker."""
+
+    protocol: ClientProtocol
+    at: At
+    #: One for each address that it may use. It is empty if the address is hidden.
+    connections: tuple[Connection, ...] = ()
+    #: The user name, which is empty for an anonymous client.
+    user: str | None = None
+    #: The names of the Kubernetes Secrets that the application reads, and its namespace. They may identify its user.
+    secrets: tuple[str, ...] = ()
+    namespace: str = ""
+    virtual_host: str | None = None
+    #: What its framework uses if `virtual_host` is None. Settings in its image may replace it.
+    default_virtual_host: str | None = None
+    uses: tuple[ApplicationUse, ...] = ()
+    #: The port on which the broker gets the connection. Only the copy that an ``accounts`` hook gets states it.
+    port: int | None = None
+    options: tuple[ClientOption, ...] = ()
+    #: The id of an MQTT client, if it is known.
+    client_id: str = ""
+    client_id_at: At | None = None
+    #: The setting that makes it write in transactions, if there is one.
+    transaction_at: At | None = None
+    #: What may keep the application from using these settings, as a clause that follows "unless".
+    doubt: str = ""
+    #: Whether its address is no default, and a known precedence shows that nothing overrides it.
+    is_final: bool = False
+    #: Whether a framework gives the address to a client of `protocol`, so that it serves no other purpose.
+    is_bound: bool = False
+    #: Like `doubt`, for a user, password or virtual host that is only the framework's default.
+    login_doubt: str = ""
+    virtual_host_doubt: str = ""
+    fault: SettingsFault | None = None
+    routing_keys: tuple[ApplicationUse, ...] = ()
+    transactional_id: ApplicationUse | None = None
+
+
+class Application(NamedTuple):
+    """A client, under the `name` that reports and requirements use.
+
+    `owner` is a placeholder `Broker` that holds the files which the application's locations refer to. It has no nodes,
+    and is not among the brokers of a network.
+    """
+
+    name: str
+    owner: Broker
+    at: At
+    sessions: tuple[ClientSession, ...]
+    #: Whether it only watches its names, as a scaler does. It then declares nothing, and gets no messages.
+    is_observer: bool = False
+    #: The faults in its settings that need not stop a connection.
+    slips: tuple[SettingsFault, ...] = ()
+
+
+class AttachedApplications(NamedTuple):
+    """The applications that may use the brokers of a topology, and what their addresses lead to."""
+
+    applications: tuple[Application, ...] = ()
+    resolutions: Mapping[PeerKey, Resolution] = {}
+
+
+class SessionRefusal(NamedTuple):
+    """Why a broker closes a connection whose password is right. `why` is a phrase."""
+
+    why: str
+    advice: str
+    doubt: str = ""
+
+
+class Account(NamedTuple):
+    """What a broker lets one `ClientSession` do. Its family's ``accounts`` hook describes it."""
+
+    #: The broker of the topology that the session uses: the cluster, the virtual host or the account.
+    node: str
+    #: The user as findings may name it. It is empty if the user is unknown, or if the name may be a secret.
+    user: str = ""
+    #: Returns the right that a use needs to read or to write, with the user's grants. None means that they are unknown.
+    right: Callable[[ApplicationUse, Direction], Login | None] | None = None
+    #: Where the user's grants are declared.
+    grants_at: Location | None = None
+    #: Set if the session cannot open `node`. Its names are then not checked.
+    refusal: SessionRefusal | None = None
+    #: The topics of `node` that the user may read and write, in the topology's syntax.
+    readable: Filters | None = None
+    writable: Filters | None = None
+    #: The declared names of each kind, with their locations.
+    declared: Mapping[NameKind, Mapping[str, Location]] = {}
+    #: Returns whether an undeclared name certainly never exists. Its second argument is `Application.is_observer`.
+    is_missing: Callable[[ApplicationUse, bool], bool] | None = None
+    #: Returns whether no user in the files may create an undeclared name. An operator may still have created it.
+    lacks_creator: Callable[[ApplicationUse], bool] | None = None
+    #: Whether the files show every user who could declare a name.
+    has_all_declarers: bool = False
+    #: Returns whether a binding of an exchange matches a key, or None if the key does not decide that.
+    is_routed: Callable[[str, str], bool | None] | None = None
+    #: The user's rights to read and to write, each with its own line. Share the tuple between the user's sessions.
+    grants: tuple[ClientGrant, ...] = ()
+    #: Returns the topics that enter a queue, or None if they are unknown.
+    inlet: Callable[[str], Inlet | None] | None = None
+    #: The prefix that the listener adds to the session's topics.
+    mount: str = ""
+    #: Why the user may have a right that `right` refuses, as a clause that follows "unless".
+    doubt: str = ""

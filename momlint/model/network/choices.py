@@ -1,0 +1,61 @@
+"""Creates the `Choice` of routes that compete for messages, and collects the choices that have several outcomes.
+
+For example, two shovels that consume from one queue each get only some of its messages. Their routes are the
+*alternatives* of one *group*.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import phrase
+from momlint.model.facts.choices import Choice, ChoiceCause
+
+if TYPE_CHECKING:
+    from momlint.model.network.broker import BrokerView
+    from momlint.model.network.locations import At
+    from momlint.model.network.model import Filter, Route
+    from momlint.model.network.network import Network
+
+
+def queue_group(queue: str) -> str:
+    """Return the group of the routes that take messages from a queue."""
+    return f"queue {queue}"
+
+
+def queue_consumer(owner: BrokerView, at: At, link: str, queue: str) -> Choice:
+    """Return the choice of a route that consumes a queue. `at` locates the name of the queue."""
+    reason = phrase("competing-consumer", link=link, queue=queue)
+    advice = "give each link a queue of its own if each destination needs every message"
+    return Choice(queue_group(queue), causes=(ChoiceCause(reason, advice, (owner.file_of(at), at.span)),))
+
+
+def branch(route: Route, number: int, choice: Choice, filters: tuple[Filter, ...]) -> Route:
+    """Return a further route of the same link, for the messages that reach its source only under a choice."""
+    suffix = f" {number}" if number > 1 else ""
+    return route._replace(
+        id=f"{route.id}, dead letters{suffix}",
+        bridge=route.bridge or route.id,
+        filters=filters,
+        choice=choice,
+    )
+
+
+def link_choices(network: Network) -> dict[str, Choice]:
+    """Return the choice of each link that may not get a message or has a rival, by its id in the topology.
+
+    The routes of one bridge are one alternative, unless they name their own.
+    """
+    groups: dict[tuple[str, str], dict[str, Choice]] = defaultdict(dict)
+    for link in network.all_links():
+        if (choice := link.route.choice) is not None:
+            owner, route = network.peers.name_of(link.owner), link.route
+            named = choice._replace(alternative=choice.alternative or f"{owner}.{route.bridge or route.id}")
+            groups[link.tail, choice.group][f"{owner}.{route.id}"] = named
+    choices: dict[str, Choice] = {}
+    for members in groups.values():
+        alternatives = {choice.alternative for choice in members.values()}
+        if len(alternatives) > 1 or any(choice.optional for choice in members.values()):
+            choices.update(members)
+    return choices

@@ -1,0 +1,153 @@
+"""Writes broker configuration as a topology file or as a manifest.
+
+The input is a *lowered* network, which `lowering` has converted to the topology language. A manifest is a topology file
+that only names the configuration file and the addresses of each broker.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from momlint.findings import Severity
+from momlint.findings.masking import mask
+from momlint.model.network.lowering import Lowered
+from momlint.model.network.network import Network
+from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source
+
+#: Quotes a string as a YAML scalar.
+Quote = Callable[[str], str]
+
+
+def topology_lines(joined: Lowered, name: str, quote: Quote, codes: Mapping[str, str] | None = None) -> Iterator[str]:
+    """Yield the topology as YAML, with the source line of each link in a comment.
+
+    Problems in the original files become ``findings``, and suppression comments become ``ignore``. `codes` maps rule
+    names to codes.
+    """
+    yield "momlint: 1\n"
+    yield f"name: {quote(name)}\n"
+    yield from _section(joined, "routing", quote)
+    yield from _section(joined, "brokers", quote)
+    yield from _section(joined, "links", quote)
+    yield from _section(joined, "subscriptions", quote)
+    # `findings` has no severity, so a refusal by another version of the broker would become an error.
+    problems = [problem for problem in joined.problems if (problem.code, problem.severity) != ("MOM813", Severity.NOTE)]
+    if problems:
+        yield "# Problems in the original files. `check` reports each one until you remove it:\nfindings:\n"
+    for problem in problems:
+        start = problem.span.start
+        fields = {
+            "code": problem.code,
+            "at": f"{problem.file}:{start.line}:{start.column}",
+            "message": problem.message,
+            "help": problem.help,
+            "kind": problem.kind,
+        }
+        entries = ", ".join(f"{key}: {quote(value)}" for key, value in fields.items() if value)
+        yield f"  - {{{entries}}}\n"
+    silenced = list(_silenced(joined, codes or {}))
+    if silenced:
+        yield "# Suppressed by comments in the original files:\nignore:\n"
+    for code, where in silenced:
+        yield f"  - {{code: {quote(code)}, about: {quote(where)}}}\n"
+
+
+def _silenced(joined: Lowered, codes: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Yield each suppressed code with a text that identifies the generated line."""
+    for source in joined.sources:
+        for suppression in source.suppressions:
+            of_problems = [
+                f"{problem.file}:{suppression.target}:"
+                for problem in joined.problems
+                if problem.file == source.file and problem.span.start.line == suppression.target
+            ]
+            links = source.documents[0].find(("links",))
+            items = [] if links is None else [item for _, item in _parts(links)]
+            of_links = [f"# {_where(source, item)}," for item in items if suppression.target in _lines(item)]
+            for where in dict.fromkeys([*of_problems, *of_links]):
+                yield from ((codes.get(code, code), where) for code in suppression.codes)
+
+
+def _lines(node: Node) -> Iterator[int]:
+    """Yield the 1-based start lines of a node and its descendants."""
+    yield node.start_line + 1
+    for _, child in _parts(node):
+        yield from _lines(child)
+
+
+def _section(joined: Lowered, section: str, quote: Quote) -> Iterator[str]:
+    """Yield one section as YAML, merged from the documents of all brokers."""
+    begun = False
+    for source in joined.sources:
+        node = source.documents[0].find((section,))
+        if node is None:
+            continue
+        if section == "routing":
+            yield f"routing: {_flow(node, quote)}\n"
+            continue
+        if not begun:
+            yield f"{section}:\n"
+            begun = True
+        for key, child in _parts(node):
+            written = _flow(child, quote)
+            if key is None:
+                yield f"  - {written}  # {_where(source, child)}{',' if source.suppressions else ''}\n"
+            else:
+                yield f"  {quote(key)}: {written}\n" if written != "{}" else f"  {quote(key)}:\n"
+    if section == "brokers" and not begun:
+        yield "brokers: {}\n"
+
+
+def _parts(node: Node) -> Iterator[tuple[str | None, Node]]:
+    """Yield the entries of a mapping with their keys, or the items of a list with None."""
+    if isinstance(node, MappingNode):
+        for entry in node.entries:
+            yield entry.key.text, entry.value
+    elif isinstance(node, SequenceNode):
+        for item in node.items:
+            yield None, item
+
+
+def _where(source: Source, node: Node) -> str:
+    file = re.sub(r"[^\w./@+-]", "_", source.file)
+    return f"{file}:{node.start_line + 1}"
+
+
+def _flow(node: Node, quote: Quote) -> str:
+    if isinstance(node, ScalarNode):
+        return quote(node.text) if node.style else node.text
+    if isinstance(node, SequenceNode):
+        return "[" + ", ".join(_flow(item, quote) for item in node.items) + "]"
+    inner = (f"{_key(entry.key.text, quote)}: {_flow(entry.value, quote)}" for entry in node.entries)
+    return "{" + ", ".join(inner) + "}"
+
+
+def _key(text: str, quote: Quote) -> str:
+    """Write a mapping key, quoting it if needed."""
+    return text if re.fullmatch(r"[a-z_]+", text) else quote(text)
+
+
+def manifest_lines(networks: Sequence[Network], quote: Quote, title: str | None = None) -> Iterator[str]:
+    """Yield a manifest that names each broker and the addresses under which the others reach it."""
+    brokers = [(network.peers, broker) for network in networks for broker in network.brokers.values()]
+    # The addresses that lead to each broker, by its name. Those under None lead to no known broker.
+    known: dict[str | None, dict[str, None]] = {}
+    for peers, broker in brokers:
+        for address in broker.addresses():
+            foreign = peers.foreign(broker, address)
+            name = peers.name_of(foreign) if foreign else peers.name_at(broker, address)
+            known.setdefault(name, {})[mask(address.text)] = None
+    yield "momlint: 1\n"
+    if title is not None:
+        yield f"name: {quote(title)}\n"
+    yield "brokers:\n"
+    for peers, broker in brokers:
+        name = peers.name_of(broker)
+        hosts = f", hosts: [{', '.join(map(quote, known[name]))}]" if name in known else ""
+        yield f"  {quote(name)}: {{config: {quote(broker.file)}, kind: {broker.kind}{hosts}}}\n"
+    if None in known:
+        yield "# These addresses match none of the files. Add each to the `hosts` of its broker:\n"
+        yield from (f"#   {text if text.isprintable() else repr(text)}\n" for text in known[None])
+    else:
+        yield "closed: true\n"

@@ -1,0 +1,86 @@
+"""Holds the documents of a topology and the findings that all resolution steps share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, TypeVar
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.spellings import section_name
+from momlint.model.topology.validation.validate import SECTIONS, WITHOUT_BROKERS, Path, ValidatedDocument
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import TopologyFile
+
+T = TypeVar("T")
+
+#: The maximum number of related locations in a finding.
+MAX_RELATED = 20
+
+
+class ResolutionContext:
+    """The validated documents of one topology, with the findings collected so far.
+
+    `models` pairs each usable document with its number. `incomplete` names the sections that lack an invalid entry.
+    `lost` names those that could not be read at all, so that names which they might declare are not reported as
+    unknown. `section_places` locates the first occurrence of each section.
+    """
+
+    def __init__(self, documents: Sequence[ValidatedDocument], lost: Iterable[str], origins: Origins) -> None:
+        self.origins = origins
+        self.documents = documents
+        self.models: list[tuple[int, TopologyFile]] = [
+            (number, checked.model) for number, checked in enumerate(documents) if checked.model is not None
+        ]
+        self.lost = set(lost).union(*(checked.lost for checked in documents))
+        self.incomplete = set(self.lost).union(*(checked.incomplete for checked in documents))
+        self.drafts: list[Draft] = []
+        self.section_places: dict[str, Place] = {}
+        self._locate_sections()
+
+    def _locate_sections(self) -> None:
+        for number, checked in enumerate(self.documents):
+            for written in checked.order:
+                section = section_name(written)
+                if section not in self.section_places and (section in SECTIONS or section in WITHOUT_BROKERS):
+                    self.section_places[section] = Place(number, tuple(written.split(".")), "key")
+
+    def report_duplicate(self, what: str, place: Place, first: Place) -> None:
+        """Report a declaration that occurs in two files. The YAML reader reports duplicates within a file."""
+        self.drafts.append(
+            Draft(
+                "MOM103",
+                place,
+                phrase("declared-twice", what=what),
+                "remove one of the two",
+                related=(RelatedDraft(first, "first declared here"),),
+            )
+        )
+
+    def distinct(self, places: Iterable[Place]) -> list[Place]:
+        """Return the first of the places that come from each written entry."""
+        by_origin: dict[Place, Place] = {}
+        for place in places:
+            by_origin.setdefault(self.origins.written(place), place)
+        return list(by_origin.values())
+
+    def source_index(self, number: int, path: Path, index: int) -> int:
+        """Return the source index of a list item, given its index after invalid items were dropped."""
+        kept = self.documents[number].kept.get(path)
+        return index if kept is None else kept[index]
+
+    def indexed(self, number: int, path: Path, items: Sequence[T]) -> Iterable[tuple[int, T]]:
+        """Pair the valid items of a list with their source indices."""
+        kept = self.documents[number].kept.get(path)
+        return enumerate(items) if kept is None else zip(kept, items, strict=False)
+
+    def is_routing_unread(self) -> bool:
+        """Return whether the routing protocol is unknown, because it is invalid or depends on an unread config file."""
+        unread = (("routing",), ("routing", "protocol"))
+        if any(draft.place.path in unread for checked in self.documents for draft in checked.drafts):
+            return True
+        has_protocol = any("routing.protocol" in checked.order for checked in self.documents)
+        has_config = any(entry and entry.config for _, model in self.models for entry in (model.brokers or {}).values())
+        return not has_protocol and (has_config or any(model.deployment for _, model in self.models))

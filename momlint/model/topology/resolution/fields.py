@@ -1,0 +1,141 @@
+"""Reports fields that do not apply to the topology's routing protocol."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.topology.requirements.client_entries import is_client
+from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS
+from momlint.model.topology.validation.validate import Path
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import TopologyFile
+
+#: The (section, key) pairs that are invalid in a bridged topology.
+_ROUTED_ONLY = (
+    ("routing", "tables"),
+    ("routing", "metric"),
+    ("routing", "after_failure"),
+    ("routing", "static_rows"),
+    ("failures", "recovery"),
+    ("failures", "planned"),
+)
+#: The keys of `routing` that are invalid in a routed topology.
+_BRIDGED_ONLY_OF_ROUTING = ("guard",)
+
+
+def reject_routed_fields(context: ResolutionContext) -> None:
+    """Report routed-only fields in a bridged topology, where they would be silently ignored."""
+    for field_name, places in _routed_fields(context).items():
+        help_ = "remove the field, or set `routing: {protocol: shortest-path}`"
+        _reject_field(context, field_name, phrase("routed-only"), help_, places)
+
+
+def _routed_fields(context: ResolutionContext) -> dict[str, list[Place]]:
+    """Return the uses of each routed-only field."""
+    uses: dict[str, list[Place]] = {}
+    for number, model in context.models:
+        order = context.documents[number].order
+        for section, key in _ROUTED_ONLY:
+            if f"{section}.{key}" in order:
+                uses.setdefault(f"{section}.{key}", []).append(Place(number, (section, key), "key"))
+        for index, link in context.indexed(number, ("links",), model.links or ()):
+            for key, is_given in (("cost", link.cost != 1.0), ("latency_ms", link.latency_ms != 0.0)):
+                if is_given:
+                    uses.setdefault(key, []).append(Place(number, ("links", index, key), "key"))
+        for name, topic in (model.topics or {}).items():
+            if topic is not None and topic.max_latency_ms is not None:
+                place = Place(number, ("topics", name, "max_latency_ms"), "key")
+                uses.setdefault("max_latency_ms of topics", []).append(place)
+    return uses
+
+
+def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> None:
+    """Report bridged-only fields in a routed topology, where they would be silently ignored."""
+    uses: dict[str, list[Place]] = {}
+    # Without an explicit protocol, `config` is allowed, because the config files determine the protocol.
+    has_protocol = any("routing.protocol" in checked.order for checked in context.documents)
+    of_brokers = [key for key in BRIDGED_KEYS["brokers"] if (has_protocol and not has_routers) or key != "config"]
+    for number, model in context.models:
+        for key in _BRIDGED_ONLY_OF_ROUTING:
+            if f"routing.{key}" in context.documents[number].order:
+                uses.setdefault(f"routing.{key}", []).append(Place(number, ("routing", key), "key"))
+        for key, place in _bridged_keys_of_tolerate(number, model):
+            uses.setdefault(f"{key} of tolerate", []).append(place)
+        for section in ("subscriptions", "publications", "queues"):
+            if getattr(model, section) is not None:
+                uses.setdefault(section, []).append(Place(number, (section,), "key"))
+        for name, broker in (model.brokers or {}).items():
+            if broker is None:
+                continue
+            for key in of_brokers:
+                if getattr(broker, key):
+                    place = Place(number, ("brokers", name, key), "key")
+                    uses.setdefault(f"{key} of brokers", []).append(place)
+        for position, link in enumerate(model.links or ()):
+            path: Path = ("links", context.source_index(number, ("links",), position))
+            for key in BRIDGED_KEYS["links"]:
+                if getattr(link, key) not in (None, False):
+                    uses.setdefault(f"{key} of links", []).append(Place(number, (*path, key), "key"))
+        for field_name, place in _bridged_fields_of_topics(context, number, model):
+            uses.setdefault(field_name, []).append(place)
+    if "config of brokers" in uses:
+        # The other fields were generated from the config files, so the user cannot remove them.
+        uses = {"config of brokers": uses["config of brokers"]}
+    for field_name, places in uses.items():
+        instead = _alternative(context, field_name, has_routers=has_routers)
+        _reject_field(context, field_name, phrase("bridged-only"), f"remove the field, {instead}", places)
+
+
+def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bool) -> str:
+    """Return what a routed topology can use in place of a bridged-only field."""
+    if field_name in ("never of topics", "never_others of topics"):
+        advice = "and keep the topic away from these brokers with the custom rule `stays-within`"
+        is_routed = has_routers or _routed_fields(context)
+        return advice if is_routed else f"{advice}; or set `routing: {{protocol: relay}}`"
+    return "and declare the routers' clients under `topics`" if has_routers else "or set `routing: {protocol: relay}`"
+
+
+def _bridged_keys_of_tolerate(number: int, model: TopologyFile) -> Iterator[tuple[str, Place]]:
+    if model.failures is None:
+        return
+    for path, case in model.failures.tolerated_cases():
+        for key in ("restarts", "machines", "zones", "drains"):
+            if getattr(case, key):
+                yield key, Place(number, (*path, key), "key")
+
+
+def _bridged_fields_of_topics(
+    context: ResolutionContext, number: int, model: TopologyFile
+) -> Iterator[tuple[str, Place]]:
+    """Yield the label and place of each bridged-only key of a topic. A label reads like "queue of subscribers"."""
+    for name, topic in (model.topics or {}).items():
+        if topic is None:
+            continue
+        for key in BRIDGED_KEYS["topics"]:
+            if getattr(topic, key) is not None:
+                yield f"{key} of topics", Place(number, ("topics", name, key), "key")
+        for role in ("publishers", "subscribers"):
+            path = ("topics", name, role)
+            for index, item in context.indexed(number, path, getattr(topic, role) or ()):
+                if not isinstance(item, str):
+                    key = "client" if is_client(item) else "queue"
+                    yield f"{key} of {role}", Place(number, (*path, index, key), "key")
+
+
+def _reject_field(context: ResolutionContext, field_name: str, what: str, help_: str, places: Sequence[Place]) -> None:
+    """Report all uses of an inapplicable field in one finding. `field_name` is a phrase such as "echo of links"."""
+    key, _, of = field_name.partition(" ")
+    context.drafts.append(
+        Draft(
+            "MOM102",
+            places[0],
+            phrase("misplaced-field", key=key, of=" " + of if of else "", what=what),
+            help_,
+            related=[RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]],
+        )
+    )

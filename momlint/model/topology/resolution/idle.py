@@ -1,0 +1,59 @@
+"""Warns about keys that have no effect in their context ("idle" keys).
+
+Releases accepted these keys, and no verdict depends on them. They are therefore warnings, and the input stays complete.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+
+
+def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> None:
+    """Report all uses of each idle key in one finding."""
+    uses: dict[tuple[str, str], list[Place]] = {}
+    for place, why in _idle_keys(context, is_bridged=is_bridged, has_routers=has_routers):
+        uses.setdefault((str(place.path[-1]), why), []).append(place)
+    for (key, why), places in uses.items():
+        related = [RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]]
+        message = phrase("idle-key", key=key, why=why)
+        context.drafts.append(Draft("MOM102", places[0], message, f"remove `{key}`", related=related, warned=True))
+
+
+def _idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> Iterator[tuple[Place, str]]:
+    """Yield the place of each key that has no effect, and the reason."""
+    brokers = [
+        (number, name, entry)
+        for number, model in context.models
+        for name, entry in (model.brokers or {}).items()
+        if entry
+    ]
+    has_deployment = any(model.deployment is not None for _, model in context.models)
+    # An unreadable part of the file may have had a `config`.
+    may_have_files = has_deployment or "brokers" in context.incomplete or any(entry.config for _, _, entry in brokers)
+    if has_deployment or "brokers" in context.incomplete:
+        brokers = []  # Any broker may have a configuration file.
+    for number, name, entry in brokers:
+        for key in ("kind", "version"):
+            if getattr(entry, key) is not None and not entry.config:
+                yield Place(number, ("brokers", name, key), "key"), phrase("needs-config")
+        if entry.version is not None and entry.config and has_routers:
+            yield Place(number, ("brokers", name, "version"), "key"), phrase("routers-have-no-versions")
+        if entry.hosts and not may_have_files:
+            yield Place(number, ("brokers", name, "hosts"), "key"), phrase("needs-configuration")
+    for number, model in context.models:
+        if model.closed and not may_have_files:
+            yield Place(number, ("closed",), "key"), phrase("needs-configuration")
+        if not is_bridged:
+            continue
+        if model.queues and not may_have_files:
+            yield Place(number, ("queues",), "key"), phrase("needs-configuration")
+        if model.simulation is not None:
+            yield Place(number, ("simulation",), "key"), phrase("bridges-are-not-simulated")
+        for position, publication in enumerate(model.publications or ()):
+            if publication.local:
+                index = context.source_index(number, ("publications",), position)
+                yield Place(number, ("publications", index, "local"), "key"), phrase("only-for-subscriptions")

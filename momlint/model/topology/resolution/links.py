@@ -1,0 +1,338 @@
+"""Resolves links, reports duplicates and self-links, and finds links by name."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.choices import AddressChoice, Choice
+from momlint.model.facts.selectors import LinkSelector
+from momlint.model.topology.resolution.brokers import BrokerResolver
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolved import Link, LinkFilter
+from momlint.model.topology.syntaxes import Syntax
+from momlint.model.topology.validation.validate import Path
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import FilterEntry, LinkEntry
+    from momlint.model.topology.sections.link_model import ChoiceEntry
+
+
+@dataclass(slots=True)
+class LinkNames:
+    """Indexes links by name and by endpoints. Keys of `both_ways` have the smaller broker index first."""
+
+    #: The first link with each explicit or generated name.
+    by_id: dict[str, int] = field(default_factory=dict)
+    by_given_id: dict[str, list[int]] = field(default_factory=dict)
+    both_ways: dict[tuple[int, int], list[int]] = field(default_factory=dict)
+    one_way: dict[tuple[int, int], list[int]] = field(default_factory=dict)
+    #: The first link, and the first link without an id, for each (tail, head, one_way).
+    first: dict[tuple[int, int, bool], int] = field(default_factory=dict)
+    first_unnamed: dict[tuple[int, int, bool], int] = field(default_factory=dict)
+    #: Links with an explicit id.
+    given: set[int] = field(default_factory=set)
+    #: Links already reported as duplicates.
+    reported: set[int] = field(default_factory=set)
+    #: The ids and endpoints of links that were declared but dropped because of an error.
+    dropped_ids: set[str] = field(default_factory=set)
+    dropped_ends: set[frozenset[str]] = field(default_factory=set)
+
+
+def endpoint_splits(text: str, separator: str) -> list[tuple[str, str]]:
+    """Return every split of `text` at `separator` into two non-empty names, also without the spaces beside it."""
+    splits: list[tuple[str, str]] = []
+    start = text.find(separator, 1)
+    while start != -1:
+        left, right = text[:start], text[start + len(separator) :]
+        if right:
+            splits += dict.fromkeys([(left, right), (left.rstrip(), right.lstrip())])
+        start = text.find(separator, start + 1)
+    return splits
+
+
+class Links:
+    """The valid links, an index of their names, and the references to undeclared links."""
+
+    def __init__(
+        self,
+        context: ResolutionContext,
+        brokers: BrokerResolver,
+        choices: Mapping[str, Choice],
+        address_choices: Mapping[str, tuple[AddressChoice, ...]],
+        selectors: Mapping[str, LinkSelector],
+    ) -> None:
+        self._context = context
+        self._selectors = selectors
+        self._choices = choices
+        self._address_choices = address_choices
+        self._brokers = brokers
+        self.declared: list[Link] = []
+        self.names = LinkNames()
+        self.unknown: dict[str, list[Place]] = {}
+
+    def resolve(self) -> None:
+        """Read the links of all documents, dropping those with invalid endpoints."""
+        for number, model in self._context.models:
+            for index, entry in self._context.indexed(number, ("links",), model.links or ()):
+                self._resolve_link(number, index, entry)
+
+    def find_by_endpoints(self, item: str) -> list[int]:
+        """Return the links that match `a--b` or `a->b`, trying every split of the name into two broker ids."""
+        names = self.names
+        matches: set[int] = set()
+        for left, right in endpoint_splits(item, "--"):
+            if left in self._brokers.index and right in self._brokers.index:
+                tail, head = self._brokers.index[left], self._brokers.index[right]
+                matches.update(names.both_ways.get((min(tail, head), max(tail, head)), ()))
+                matches.update(names.one_way.get((tail, head), ()))
+                matches.update(names.one_way.get((head, tail), ()))
+        for left, right in endpoint_splits(item, "->"):
+            if left in self._brokers.index and right in self._brokers.index:
+                matches.update(names.one_way.get((self._brokers.index[left], self._brokers.index[right]), ()))
+        return sorted(matches)
+
+    def is_ambiguous(self, found: Sequence[int]) -> bool:
+        """Return whether the links are separate connections. Two opposite one-way links count as one."""
+        links = [self.declared[index] for index in found]
+        directions = {(link.tail, link.head) for link in links}
+        pairs = {frozenset(direction) for direction in directions}
+        one_connection = len(pairs) == 1 and len(directions) == len(links) and all(link.one_way for link in links)
+        return len(links) > 1 and not one_connection
+
+    def name_place(self, dense: int) -> Place:
+        """Return the location of the id of the link with index `dense`, or of its endpoints if it has no id."""
+        link = self.declared[dense]
+        if dense in self.names.given:
+            return Place(link.place.document, (*link.place.path, "id"), "value")
+        return self._endpoints_place(link)
+
+    def _resolve_link(self, number: int, index: int, entry: LinkEntry) -> None:
+        """Add the link at `index` of document `number` to `declared`, and index it by its id and its ends.
+
+        Report and drop a link that has an unknown broker, joins a broker to itself or fails `_check_unique`.
+        """
+        names = self.names
+        path: Path = ("links", index)
+        one_way = not entry.between
+        if one_way:
+            ends = (entry.source, entry.target)
+            end_paths: tuple[Path, Path] = (("links", index, "from"), ("links", index, "to"))
+        else:
+            ends = (entry.between[0], entry.between[1])
+            end_paths = (("links", index, "between", 0), ("links", index, "between", 1))
+        tail = self._brokers.look_up(ends[0], number, end_paths[0], "value")
+        head = self._brokers.look_up(ends[1], number, end_paths[1], "value")
+        if tail is None or head is None or tail == head:
+            names.dropped_ends.add(frozenset(ends))
+            if entry.id:
+                names.dropped_ids.add(entry.id)
+            if tail is None or head is None:
+                self._context.incomplete.add("links")
+                return
+            called = f"link `{entry.id}`" if entry.id else "this link"
+            self._context.drafts.append(
+                Draft(
+                    "MOM106",
+                    Place(number, (*path, "to" if one_way else "between"), "value"),
+                    phrase("self-link", link=called, end=ends[0]),
+                    "name two different brokers, or remove the link",
+                )
+            )
+            return
+        link_index = len(self.declared)
+        # A mapping gives a cost or latency for each direction.
+        cost, latency = entry.cost, entry.latency_ms
+        cost_back = latency_back = None
+        if isinstance(cost, dict):
+            cost, cost_back = self._by_direction(cost, ends, one_way, Place(number, (*path, "cost")), 1.0)
+        has_latency = "latency_ms" in entry.model_fields_set
+        if isinstance(latency, dict):
+            has_latency = len(latency) == (1 if one_way else 2)
+            place = Place(number, (*path, "latency_ms"))
+            latency, latency_back = self._by_direction(latency, ends, one_way, place, 0.0)
+        id_ = entry.id or ("->" if one_way else "--").join(ends)
+        link = Link(
+            id_,
+            Place(number, path),
+            tail,
+            head,
+            one_way=one_way,
+            cost=cost,
+            latency_ms=latency,
+            availability=entry.availability,
+            cost_back=cost_back,
+            latency_ms_back=latency_back,
+            has_latency=has_latency,
+            connection=entry.connection,
+            filters=None if entry.topics is None else self._filters(number, path, entry.topics, entry.syntax),
+            max_hops=entry.max_hops,
+            counter=entry.counter,
+            demand_hops=entry.demand_hops,
+            per_subscription=entry.per_subscription,
+            deduplicated=entry.deduplicated,
+            echo=entry.echo,
+            durable=entry.durable,
+            unguarded=entry.unguarded or entry.forgets,
+            forgets=entry.forgets,
+            alternatives=self._alternatives(number, path, ends, entry.alternatives) if entry.alternatives else (),
+            choice=None if entry.choice is None else self._choice(id_, entry.choice),
+            address_choices=self._address_choices.get(id_, ()),
+            selector=self._selectors.get(id_),
+        )
+        if not self._check_unique(link_index, link, has_id=bool(entry.id), ends=ends):
+            return
+        self.declared.append(link)
+        names.by_id.setdefault(link.id, link_index)
+        key = (tail, head) if one_way or tail < head else (head, tail)
+        by_ends = names.one_way if one_way else names.both_ways
+        by_ends.setdefault(key, []).append(link_index)
+        names.first.setdefault((*key, one_way), link_index)
+        if entry.id:
+            names.by_given_id.setdefault(entry.id, []).append(link_index)
+            names.given.add(link_index)
+        else:
+            names.first_unnamed.setdefault((*key, one_way), link_index)
+
+    def _choice(self, link: str, entry: ChoiceEntry) -> Choice:
+        configured = self._choices.get(link)
+        causes = () if configured is None else configured.causes
+        return Choice(entry.group, entry.alternative or link, entry.optional, entry.fallback, causes)
+
+    def _alternatives(
+        self, number: int, link: Path, ends: tuple[str, str], given: Mapping[str, Sequence[str]]
+    ) -> tuple[tuple[int, tuple[int, ...]], ...]:
+        """Resolve the failover brokers for each endpoint of a link."""
+        resolved = []
+        for end, names in given.items():
+            path = (*link, "alternatives", end)
+            if end not in ends:
+                help_ = f"write {' or '.join(f'`{endpoint}`' for endpoint in ends)}"
+                place = Place(number, path, "key")
+                self._context.drafts.append(Draft("MOM102", place, phrase("not-an-endpoint", end=end), help_))
+                continue
+            brokers = [
+                self._brokers.look_up(name, number, (*path, self._context.source_index(number, path, position)))
+                for position, name in enumerate(names)
+            ]
+            resolved.append((self._brokers.index[end], tuple(broker for broker in brokers if broker is not None)))
+        return tuple(resolved)
+
+    def _filters(
+        self, number: int, link: Path, entries: Sequence[FilterEntry], syntax: Syntax | None
+    ) -> tuple[LinkFilter, ...]:
+        path = (*link, "topics")
+        return tuple(
+            LinkFilter(
+                place=Place(number, (*path, index)),
+                filter=entry.filter,
+                strip=entry.strip,
+                add=entry.add,
+                deny=entry.deny,
+                syntax=syntax,
+                to=entry.to,
+                to_syntax=entry.to_syntax,
+            )
+            for index, entry in self._context.indexed(number, path, entries)
+        )
+
+    def _by_direction(
+        self, given: dict[str, float], ends: tuple[str, str], one_way: bool, place: Place, default: float
+    ) -> tuple[float, float | None]:
+        """Return the forward and reverse values of a link attribute. A one-way link has no reverse value."""
+        forth, back = "->".join(ends), "->".join(reversed(ends))
+        known = (forth,) if one_way else (forth, back)
+        for name in given:
+            if name not in known:
+                self._context.incomplete.add("links")
+                self._context.drafts.append(
+                    Draft(
+                        "MOM102",
+                        Place(place.document, (*place.path, name), "key"),
+                        phrase("not-a-direction", name=name),
+                        f"write {' or '.join(f'`{direction}`' for direction in known)}",
+                    )
+                )
+        return given.get(forth, default), None if one_way else given.get(back, default)
+
+    def _check_unique(self, link_index: int, link: Link, *, has_id: bool, ends: tuple[str, str]) -> bool:
+        """Report a link that repeats an earlier id, or repeats earlier endpoints without an id.
+
+        Return False if the link must be dropped because another file already declares it.
+        """
+        names = self.names
+        same_id = names.by_id.get(link.id)
+        parallel = self._first_parallel(link, has_id=has_id)
+        if has_id and same_id is not None:
+            id_place = Place(link.place.document, (*link.place.path, "id"), "value")
+            first = self.name_place(same_id)
+            if self.declared[same_id].place.document != link.place.document:
+                self._context.report_duplicate(f"link `{link.id}`", id_place, first)
+                names.dropped_ends.add(frozenset(ends))
+                self._context.incomplete.add("links")
+                return False
+            if same_id in names.given:
+                message = phrase("duplicate-link-id", link=link.id)
+                if {self.declared[same_id].tail, self.declared[same_id].head} == {link.tail, link.head}:
+                    self._report_duplicate(id_place, message, first)
+                else:
+                    self._report_duplicate(id_place, message, first, "give each link a unique `id`")
+            else:
+                self._report_name_collision(id_place, link.id, phrase("id-then-brokers"), first)
+        elif parallel is not None:
+            names.reported.update((link_index, parallel))
+            self._report_duplicate(
+                self._endpoints_place(link),
+                phrase("parallel-links", end=ends[0], other_end=ends[1]),
+                self._endpoints_place(self.declared[parallel]),
+            )
+        elif same_id is not None:
+            self._report_name_collision(
+                self._endpoints_place(link), link.id, phrase("brokers-then-id"), self.name_place(same_id)
+            )
+        return True
+
+    def _first_parallel(self, link: Link, *, has_id: bool) -> int | None:
+        """Return the first earlier link with the same endpoints and an overlapping direction.
+
+        If this link has an explicit id, only links without one are considered.
+        """
+        names = self.names
+        firsts = names.first_unnamed if has_id else names.first
+        if not firsts:
+            return None
+        tail, head = link.tail, link.head
+        keys = [(min(tail, head), max(tail, head), False), (tail, head, True)]
+        if not link.one_way:
+            keys.append((head, tail, True))
+        parallel = [firsts[key] for key in keys if key in firsts]
+        return min(parallel, default=None)
+
+    def _report_name_collision(self, place: Place, name: str, how: str, first: Place) -> None:
+        """Report an explicit link id that collides with the generated name of another link."""
+        advice = "rename the id: avoid ids that look like `a--b`"
+        self._report_duplicate(place, phrase("ambiguous-link-name", name=name, how=how), first, advice)
+
+    def _report_duplicate(
+        self,
+        place: Place,
+        message: str,
+        first: Place,
+        help_: str = "remove one link, or give each parallel link a unique `id`",
+    ) -> None:
+        self._context.drafts.append(
+            Draft(
+                "MOM105",
+                place,
+                message,
+                help_,
+                related=(RelatedDraft(first, "the other link is declared here"),),
+            )
+        )
+
+    @staticmethod
+    def _endpoints_place(link: Link) -> Place:
+        return Place(link.place.document, (*link.place.path, "to" if link.one_way else "between"), "value")

@@ -1,0 +1,208 @@
+"""Merges the documents of a topology and resolves their names to indices.
+
+The other modules here are its steps. References are looked up even in entries that are dropped, so one run
+reports all unknown names. Each unknown name produces one finding, however often it is used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from momlint.base import resources
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.model.facts.choices import AddressChoice, Choice
+from momlint.model.facts.clients import ClientHop
+from momlint.model.facts.inlets import Inlet
+from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.stores import Cluster
+from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.resolution.bridged import resolve_bridged
+from momlint.model.topology.resolution.brokers import BrokerResolver
+from momlint.model.topology.resolution.clients import ClientResolver, add_client_takeovers
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolution.fields import reject_bridged_fields, reject_routed_fields
+from momlint.model.topology.resolution.idle import report_idle_keys
+from momlint.model.topology.resolution.latency import routes_by_latency, with_latencies_as_costs
+from momlint.model.topology.resolution.links import Links
+from momlint.model.topology.resolution.recovery import RecoveryResolver
+from momlint.model.topology.resolution.requirements import (
+    reject_idle_takeover,
+    report_idle_restarts,
+    report_unchecked_requirements,
+    resolve_specs,
+)
+from momlint.model.topology.resolution.routing import resolve_protocol, resolve_reaction, resolve_takeover
+from momlint.model.topology.resolution.scenarios import Scenarios
+from momlint.model.topology.resolution.standbys import serve_at_active_nodes
+from momlint.model.topology.resolution.tables import resolve_tables
+from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, resolve_tolerate
+from momlint.model.topology.resolution.topics import TopicResolver
+from momlint.model.topology.resolution.unknown import UnknownNames
+from momlint.model.topology.resolved import Topology
+from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.syntaxes import has_wildcards
+from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
+from momlint.source.node_names import NO_NAMES, NodeNames
+
+
+class Resolver:
+    """Builds a `Topology` from validated documents. After `run`, `drafts` holds the findings."""
+
+    def __init__(
+        self,
+        documents: Sequence[ValidatedDocument],
+        directories: Sequence[str],
+        default_name: str,
+        lost: Iterable[str],
+        completing: int | None = None,
+        origins: Origins | None = None,
+    ) -> None:
+        """Prepare to resolve `documents`, whose files are in the corresponding `directories`.
+
+        `lost` lists the sections that an unreadable include may have contained. From document number `completing` on,
+        a repeated broker adds to the earlier declaration and is not reported as a duplicate.
+        """
+        self._context = ResolutionContext(documents, lost, origins or Origins())
+        self._directories = directories
+        self._default_name = default_name
+        self._completing = len(documents) if completing is None else completing
+        self.drafts = self._context.drafts
+
+    def run(
+        self,
+        *,
+        has_routers: bool = False,
+        inlets: Mapping[tuple[str, str], Inlet] | None = None,
+        choices: Mapping[str, Choice] | None = None,
+        address_choices: Mapping[str, tuple[AddressChoice, ...]] | None = None,
+        selectors: Mapping[str, LinkSelector] | None = None,
+        parts: Mapping[str, str] | None = None,
+        hosts: Mapping[str, str] | None = None,
+        clusters: Sequence[Cluster] = (),
+        client_hops: Sequence[ClientHop] = (),
+        names: NodeNames = NO_NAMES,
+        workloads: Collection[str] = (),
+    ) -> Topology | None:
+        """Return the topology, or None if it has neither brokers nor a section that can be checked without them.
+
+        `has_routers` means that the configuration files of a manifest describe routers. `workloads` names the
+        containers that are no brokers. The other arguments are as in
+        `momlint.model.topology.load.LoweredConfiguration`.
+        """
+        context = self._context
+        brokers = BrokerResolver(context, names)
+        brokers.resolve(self._completing)
+        brokers.mark_parts(parts or {})
+        brokers.mark_hosts(hosts or {})
+        if not brokers.declared and not any(section in context.section_places for section in WITHOUT_BROKERS):
+            # A file that only accepts a loss needs no brokers, because the change may remove the last one.
+            keys = {key.partition(".")[0] for checked in context.documents for key in checked.order}
+            if "brokers" not in context.lost and keys - {"momlint"} != {"changes"}:
+                brokers.report_none_declared()
+            return None
+        links = Links(context, brokers, choices or {}, address_choices or {}, selectors or {})
+        links.resolve()
+        membership = ClusterMembership(brokers.declared, clusters)
+        scenarios = Scenarios(context, brokers, links, membership)
+        scenarios.resolve_groups()
+        topics = TopicResolver(
+            context,
+            brokers,
+            inlets or {},
+            membership,
+            ClientResolver(context, brokers, client_hops, membership, workloads),
+        )
+        declared_topics = topics.resolve()
+        protocol = resolve_protocol(context)
+        by_latency = routes_by_latency(context) and protocol != "relay"
+        table_rows = resolve_tables(context, brokers)
+        after_failure, static_rows = resolve_reaction(context)
+        colours, colours_declared = scenarios.resolve_colours()
+        recovery = RecoveryResolver(context, brokers, scenarios)
+        recovery_rows, recovery_file = recovery.resolve(self._directories, colours)
+        takeover, takeover_places = resolve_takeover(context, brokers)
+        tolerate, sites = resolve_tolerate(context, brokers, len(scenarios.groups))
+        topology = Topology(
+            name=next((model.name for _, model in context.models if model.name), self._default_name),
+            brokers=brokers.declared,
+            links=with_latencies_as_costs(context, links.declared) if by_latency else links.declared,
+            topics=declared_topics,
+            protocol=protocol,
+            table_rows=table_rows,
+            colours=colours,
+            colours_declared=colours_declared,
+            recovery_rows=recovery_rows,
+            recovery_file=recovery_file,
+            planned=recovery.plan_record(),
+            tolerate=tolerate,
+            takeover=takeover,
+            takeover_places=takeover_places,
+            specs=resolve_specs(context),
+            groups=[*scenarios.groups, *sites],
+            routes_by_latency=by_latency,
+            after_failure=after_failure,
+            withdraws_rows=static_rows == "withdraw",
+            section_places=context.section_places,
+            clusters=clusters,
+            client_hops=client_hops,
+            names=names,
+            is_expanded=context.origins.has_matches,
+            partial_topics=any(model.deployment is not None for _, model in context.models),
+        )
+        if clusters and (topology.groups or colours or (topology.tolerate and topology.tolerate.domain_counts)):
+            from momlint.model.topology.resolution.racks import with_racks
+
+            groups = [group.members for group in topology.groups]
+            topology.clusters = [with_racks(cluster, groups) for cluster in clusters]
+        reject_unchecked_forms(context, topology)
+        topics.check_simulation(declared_topics, relays=protocol == "relay")
+        resolve_bridged(context, brokers, topology)
+        if protocol == "relay":
+            reject_routed_fields(context)
+            topics.complete_bridged(topology)
+            report_unchecked_requirements(context, topology)
+            reject_idle_takeover(context, topology)
+            report_idle_restarts(context, topology)
+            serve_at_active_nodes(topology, membership.active)
+            add_client_takeovers(topology, membership)
+        elif not context.is_routing_unread():
+            reject_bridged_fields(context, has_routers=has_routers)
+            if any(has_wildcards(topic.filter, topology.syntax) for topic in topology.topics):
+                from momlint.model.topology.resolution.wildcards import resolve_wildcard_subscribers
+
+                resolve_wildcard_subscribers(context, topology)
+        report_idle_keys(context, is_bridged=protocol == "relay", has_routers=has_routers)
+        _report_imported_findings(context)
+        if protocol != "relay" and any(draft.code in ("MOM813", "MOM815", "MOM816") for draft in context.drafts):
+            context.incomplete.add("links")  # The imported routers may have more links.
+        unknown = UnknownNames(context, brokers, links, topics, scenarios)
+        unknown.report(rows_without_colours=recovery.rows_without_colours)
+        topology.incomplete = frozenset(context.incomplete)
+        return topology
+
+
+def _report_imported_findings(context: ResolutionContext) -> None:
+    """Report the findings that `momlint import` recorded in the `findings` section."""
+    recorded = [
+        (Place(number, ("findings", context.source_index(number, ("findings",), position))), entry)
+        for number, model in context.models
+        for position, entry in enumerate(model.findings or ())
+    ]
+    if not recorded:
+        return
+    codes = {path.rpartition("/")[2].partition("-")[0] for path in resources.names("rules", ".yaml")}
+    for place, entry in recorded:
+        if entry.code in codes:
+            help_ = entry.help or "fix the config file and import it again, or remove this entry"
+            text = f"{entry.at}: {entry.message}"
+            draft = Draft(entry.code, place, text, help_, label="recorded during import", kind=entry.kind)
+        else:
+            code_place = Place(place.document, (*place.path, "code"), "value")
+            draft = Draft(
+                "MOM102",
+                code_place,
+                phrase("unknown-recorded-rule", code=entry.code),
+                "`momlint rules` lists the codes",
+            )
+        context.drafts.append(draft)

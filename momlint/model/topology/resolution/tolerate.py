@@ -1,0 +1,158 @@
+"""Resolves ``failures.tolerate`` and ``failures.domains`` to the fault-tolerance requirement."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.model.topology.resolution.brokers import BrokerResolver
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolved import Broker, Group, Tolerate, Topology
+from momlint.model.topology.sections.failures_model import FailuresEntry, TolerateEntry
+from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+
+_SECTION = "failures.tolerate"
+
+
+def resolve_tolerate(
+    context: ResolutionContext, brokers: BrokerResolver, groups: int
+) -> tuple[Tolerate | None, list[Group]]:
+    """Return the requirement, or None if there is none, and the sites that it may fail.
+
+    The sites are numbered after the declared `groups`.
+    """
+    requirement: Tolerate | None = None
+    sites: list[Group] = []
+    first: Place | None = None
+    for number, model in context.models:
+        if model.failures is None or model.failures.tolerate is None:
+            continue
+        place = Place(number, ("failures", "tolerate"), "key")
+        if first is not None:
+            context.report_duplicate("`failures.tolerate`", place, first)
+            continue
+        first = place
+        if any(entry.sites for _, entry in model.failures.tolerated_cases()):
+            sites = _sites_of(brokers.declared)
+        requirement = _requirement(context, brokers, model.failures, place, range(groups, groups + len(sites)))
+    return _with_domains(context, requirement), sites
+
+
+def _sites_of(brokers: Sequence[Broker]) -> list[Group]:
+    """Return a group for each value of ``site``. It is located at its first broker."""
+    site_of = {broker.id: broker.site for broker in brokers}
+    members: dict[str, list[int]] = {}
+    for number, broker in enumerate(brokers):
+        site = site_of.get(broker.host or broker.id) or broker.site  # A virtual host fails with its process.
+        if site is not None:
+            members.setdefault(site, []).append(number)
+    return [
+        Group(site, brokers[numbers[0]].place, brokers=tuple(numbers), noun="site") for site, numbers in members.items()
+    ]
+
+
+def _requirement(
+    context: ResolutionContext, brokers: BrokerResolver, failures: FailuresEntry, place: Place, sites: range
+) -> Tolerate:
+    """Resolve the ``tolerate`` at `place`. `sites` holds the indices of the sites among the groups."""
+    entries = []
+    cases: dict[ToleratedCase, None] = {}
+    key_places: dict[str, Place] = {}
+    for path, entry in failures.tolerated_cases():
+        entries.append(entry)
+        for key in TolerateEntry.model_fields:
+            if getattr(entry, key):
+                key_places.setdefault(key, Place(place.document, (*path, key), "key"))
+        case = ToleratedCase(
+            FailureLimit("link", entry.links),
+            _broker_limit(context, brokers, entry, Place(place.document, (*path, "among"), "key")),
+            FailureLimit("group", entry.groups, frozenset(range(sites.start)) if sites else None),
+            FailureLimit("site", entry.sites, frozenset(sites)),
+        )
+        if case.size:
+            cases[case] = None
+    if "sites" in key_places and not sites and "brokers" not in context.incomplete:
+        help_ = "add `site` to the brokers that fail together, or remove `sites`"
+        context.drafts.append(Draft("MOM102", key_places["sites"], phrase("tolerate-no-sites"), help_))
+        context.incomplete.add(_SECTION)
+    has_alternatives = len(cases) > 1 or "among" in key_places or "sites" in key_places
+    return Tolerate(
+        links=max(entry.links for entry in entries),
+        brokers=max(entry.brokers for entry in entries),
+        groups=max(entry.groups + entry.sites for entry in entries),
+        place=place,
+        restarts=max(entry.restarts for entry in entries),
+        machines=max(entry.machines for entry in entries),
+        zones=max(entry.zones for entry in entries),
+        drains=max(entry.drains for entry in entries),
+        alternatives=tuple(cases) if has_alternatives else (),
+        key_places=key_places,
+    )
+
+
+def _broker_limit(
+    context: ResolutionContext, brokers: BrokerResolver, entry: TolerateEntry, place: Place
+) -> FailureLimit:
+    """Resolve ``brokers`` and the ``among`` at `place`."""
+    if entry.among is None:
+        return FailureLimit("broker", entry.brokers)
+    if not entry.brokers:
+        message = phrase("requirement-needs-key", key="among", needed="brokers")
+        context.drafts.append(Draft("MOM102", place, message, "add `brokers: 1` beside it, or remove `among`"))
+    if isinstance(entry.among, str):
+        found = [brokers.look_up(entry.among, place.document, place.path, "value")]
+    else:
+        found = []
+        for position, name in enumerate(entry.among):
+            path = (*place.path, context.source_index(place.document, place.path, position))
+            found.append(brokers.look_up(name, place.document, path))
+    if None in found:
+        context.incomplete.add(_SECTION)
+    named = [brokers.declared[number] for number in dict.fromkeys(found) if number is not None]
+    # A process fails with all its virtual hosts.
+    among = frozenset(number for broker in named for number in brokers.failing_with(broker.host or broker.id))
+    return FailureLimit("broker", entry.brokers, among, tuple(broker.id for broker in named))
+
+
+def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> None:
+    """Report MOM102 for ``among`` and ``sites`` in a topology whose checks cannot apply them."""
+    if topology.tolerate is None:
+        return
+    help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
+    if "sites" in context.section_places:
+        what, help_ = "a topology with a `sites` section", "remove the key"
+    elif topology.partial_topics:
+        what = "a topology with `deployment`"
+    elif any(len(cluster.members) > 1 for cluster in topology.clusters):
+        what = "a topology with a cluster"
+    else:
+        return
+    for key in ("among", "sites"):
+        if key in topology.tolerate.key_places:
+            message = phrase("tolerate-key-unsupported", key=key, what=what)
+            context.drafts.append(Draft("MOM102", topology.tolerate.key_places[key], message, help_))
+            context.incomplete.add(_SECTION)
+            topology.tolerate = replace(topology.tolerate, links=0, brokers=0, groups=0, alternatives=())
+
+
+def _with_domains(context: ResolutionContext, requirement: Tolerate | None) -> Tolerate | None:
+    """Add the numbers in ``failures.domains`` to a requirement. Report MOM102 if it has no use for them."""
+    first: Place | None = None
+    for number, model in context.models:
+        if model.failures is None or model.failures.domains is None:
+            continue
+        place = Place(number, ("failures", "domains"), "key")
+        if first is not None:
+            context.report_duplicate("`failures.domains`", place, first)
+            continue
+        first, domains = place, model.failures.domains
+        if requirement is not None and requirement.domain_counts:
+            requirement = replace(requirement, fewest_machines=domains.machines, fewest_zones=domains.zones)
+        elif "failures.tolerate" not in context.incomplete:
+            needed = "tolerate.zones" if domains.zones else "tolerate.machines"
+            message = phrase("requirement-needs-key", key="domains", needed=needed)
+            help_ = "add `machines: 1` or `zones: 1` to `failures.tolerate`, or remove `domains`"
+            context.drafts.append(Draft("MOM102", place, message, help_))
+    return requirement

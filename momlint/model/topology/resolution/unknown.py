@@ -1,0 +1,212 @@
+"""Reports references to undeclared brokers, clients, links, topics and colours, with one finding per name."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import islice
+
+from momlint.base.nouns import BROKER
+from momlint.base.phrasing import listed, phrase
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.topology.resolution.brokers import BrokerResolver
+from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+from momlint.model.topology.resolution.links import Links, endpoint_splits
+from momlint.model.topology.resolution.scenarios import Scenarios
+from momlint.model.topology.resolution.topics import TopicResolver
+from momlint.model.topology.sections.selector_text import has_selector_syntax
+from momlint.model.topology.spellings import SCENARIO_PATHS
+from momlint.model.topology.validation.nearest import broker_hint, did_you_mean
+from momlint.source.node_names import sought_noun, worded_as
+
+#: The maximum number of unknown names of one kind that are reported individually.
+_MAX_UNKNOWN = 100
+#: Only this many unknown names get a hint, because finding the nearest name is slow in large topologies.
+_MAX_HINTS = 50
+
+
+def _accepts_client(place: Place) -> bool:
+    """Return whether a place is a whole item of a list in an entry of ``topics``."""
+    return place.path[0] == "topics" and isinstance(place.path[-1], int)
+
+
+def _accepts_selector(place: Place) -> bool:
+    return place.section in ("topics", "groups", "failures") and place.path[:2] != ("failures", "recovery")
+
+
+class UnknownNames:
+    """Turns the unresolved references from the other steps into findings with hints."""
+
+    def __init__(
+        self,
+        context: ResolutionContext,
+        brokers: BrokerResolver,
+        links: Links,
+        topics: TopicResolver,
+        scenarios: Scenarios,
+    ) -> None:
+        self._context = context
+        self._brokers = brokers
+        self._links = links
+        self._topics = topics
+        self._scenarios = scenarios
+
+    def report(self, *, rows_without_colours: bool) -> None:
+        """Report all unknown names, except those that an unreadable section may declare."""
+        if "brokers" not in self._context.lost:
+            for number, (name, places) in enumerate(self._limited("MOM104", "broker", self._brokers.unknown)):
+                self._report_broker(name, places, with_hint=number < _MAX_HINTS)
+            self._report_clients()
+        if not {"brokers", "links"} & self._context.lost:
+            for number, (item, places) in enumerate(self._limited("MOM108", "link", self._links.unknown)):
+                self._report_name(
+                    "MOM108",
+                    phrase("unknown-link", item=item, hint=self._link_hint(item, number)),
+                    places,
+                    "refer to a link by its `id`, or by its brokers as `a--b` (`a->b` for a one-way link)",
+                )
+        for number, (name, places) in enumerate(self._limited("MOM102", "topic", self._topics.unknown)):
+            hint = did_you_mean(name, self._topics.names) if number < _MAX_HINTS else ""
+            self._report_name(
+                "MOM102", phrase("undeclared-topic", name=name, hint=hint), places, "declare it under `topics:`"
+            )
+        if "failures.colours" in self._context.lost or not (self._scenarios.unknown_colours or rows_without_colours):
+            return
+        if not self._scenarios.colour_index:
+            self._context.drafts.append(
+                Draft(
+                    "MOM102",
+                    self._context.section_places["failures.recovery"],
+                    phrase("recovery-without-colours"),
+                    "declare each failure scenario and its failed elements under `failures.colours`",
+                )
+            )
+            return
+        key = self._context.section_places["failures.colours"].path[-1]
+        for number, (name, places) in enumerate(self._limited("MOM102", "colour", self._scenarios.unknown_colours)):
+            hint = did_you_mean(name, self._scenarios.colour_index) if number < _MAX_HINTS else ""
+            self._report_name(
+                "MOM102",
+                phrase("undeclared-colour", name=name, hint=hint),
+                places,
+                f"declare it under `failures.{key}`",
+            )
+
+    def _report_broker(self, name: str, places: list[Place], *, with_hint: bool) -> None:
+        is_pattern = has_selector_syntax(name) and _accepts_selector(places[0])
+        if is_pattern:
+            message = phrase("unmatched-broker-pattern", pattern=name)
+            help_ = self._brokers.selectable.advice_for(name, {})
+        else:
+            hint = broker_hint(name, self._candidates(places)) if with_hint else ""
+            message, help_ = phrase("undeclared-broker", name=name, hint=hint), "declare it under `brokers:`"
+            if places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (link := self._link_with_one_dash(name)):
+                help_ = f"write `{link}` to name the link"
+            elif has_selector_syntax(name) and self._brokers.selectable.select(name, {}):
+                help_ = "this key takes no selector, so write an entry for each broker"
+            elif (_accepts_selector(places[0]) or places[0].section == "links") and (
+                selector := self._brokers.selectable.selector_for_value(name)
+            ):
+                help_ = f"write `{selector}` to select these brokers"
+        names, ids = self._brokers.names, self._brokers.index
+        if names.common_noun(ids) is not BROKER:
+            noun, help_ = sought_noun(name, [*map(names.noun, ids)]), "`momlint inspect` lists the names"
+            if is_pattern:
+                text = phrase("unmatched-resource-pattern", noun=noun, pattern=name)
+            elif name in names.aliases:
+                text = phrase("ambiguous-resource", name=name, choices=listed([*map(names.shown, names.aliases[name])]))
+                help_ = "write one of these names"
+            else:
+                hint = did_you_mean(name, [*map(names.shown, ids), *names.aliases, *ids]) if with_hint else ""
+                text = phrase("unknown-resource", noun=noun, name=name, hint=hint)
+            message = worded_as(text, message)
+        elif self._topics.clients.index.by_name and all(map(_accepts_client, places)):
+            if not is_pattern:
+                text, help_ = self._unknown_end(name, with_hint=with_hint)
+                message = worded_as(text, message)
+            elif self._topics.clients.index.names(name):
+                help_ = f'a plain pattern matches only brokers; write `{{client: "{name}"}}` for clients'
+        self._report_name("MOM104", message, places, help_)
+
+    def _unknown_end(self, name: str, *, with_hint: bool) -> tuple[str, str]:
+        """Return the message and the help for a plain name that may have meant a broker or a client."""
+        clients = self._topics.clients
+        # Clients of one name get a folder before it, or a namespace or variant after it.
+        qualified = re.compile(rf"(.+/)?{re.escape(name)}([.:].+)?")
+        namesakes = sorted(filter(qualified.fullmatch, clients.index.by_name))
+        if len(namesakes) > 1:
+            return phrase("ambiguous-client", name=name, choices=listed(namesakes)), "write one of these names"
+        hint, help_ = "", "`momlint inspect` lists the brokers and clients"
+        if namesakes:
+            hint = phrase("did-you-mean", near=namesakes[0])
+        elif with_hint:
+            hint = broker_hint(name, [*self._brokers.index, *clients.index.by_name])
+        return phrase("unknown-end", name=name, hint=hint), help_
+
+    def _report_clients(self) -> None:
+        clients = self._topics.clients
+        for number, (name, places) in enumerate(self._limited("MOM104", "client", clients.unknown)):
+            known = clients.index.by_name
+            hint = did_you_mean(name, known) if number < _MAX_HINTS else ""
+            help_ = "`momlint inspect` lists the clients"
+            if name in self._brokers.index:
+                help_ = f"`{name}` is a broker, so write it without `client`"
+            elif not known:
+                help_ = "momlint finds clients in the containers of a `deployment`, and found none for these brokers"
+            self._report_name("MOM104", phrase("unknown-client", name=name, hint=hint), places, help_)
+
+    def _limited(self, code: str, what: str, unknown: Mapping[str, list[Place]]) -> Iterator[tuple[str, list[Place]]]:
+        """Yield the first unknown names, and report all remaining names in one finding."""
+        yield from islice(unknown.items(), _MAX_UNKNOWN)
+        rest = list(islice(unknown.items(), _MAX_UNKNOWN, None))
+        if rest:
+            name, places = rest[0]
+            more = f"and {len(rest) - 1} more are" if len(rest) > 1 else "is"
+            self._context.drafts.append(
+                Draft(
+                    code,
+                    places[0],
+                    phrase("more-undeclared", what=what, name=name, more=more, limit=_MAX_UNKNOWN),
+                    "check for a missing section, or a file missing from `include`",
+                )
+            )
+
+    def _candidates(self, places: Sequence[Place]) -> Collection[str]:
+        """Return the names that an unknown broker may stand for. Colours and groups accept more than brokers."""
+        in_colours = [place.path[:2] in SCENARIO_PATHS for place in places]
+        if not all(is_colour or place.path[0] == "groups" for is_colour, place in zip(in_colours, places, strict=True)):
+            return self._brokers.index
+        groups = self._scenarios.group_index if all(in_colours) else ()
+        return dict.fromkeys([*self._brokers.index, *groups, *self._scenarios.membership.names()])
+
+    def _link_with_one_dash(self, name: str) -> str | None:
+        """Return ``a--b`` for the name ``a-b``, if there is such a link."""
+        spellings = map("--".join, endpoint_splits(name, "-"))
+        return next(filter(self._links.find_by_endpoints, spellings), None)
+
+    def _link_hint(self, item: str, number: int) -> str:
+        if number >= _MAX_HINTS:
+            return ""
+        for left, right in endpoint_splits(item, "->"):
+            ends = (self._brokers.index.get(left, -1), self._brokers.index.get(right, -1))
+            both = self._links.names.both_ways.get((min(ends), max(ends)))
+            if both:
+                name = self._links.declared[both[0]].id
+                return phrase("two-way-link-hint", left=left, right=right, name=name)
+        return did_you_mean(item, self._links.names.by_id)
+
+    def _report_name(self, code: str, message: str, places: list[Place], help_: str) -> None:
+        """Report an unknown name at its first use, with the other uses as related locations."""
+        ordered = sorted(self._context.distinct(places), key=self._source_order)
+        if len(ordered) > 1:
+            message = phrase("used-in-places", message=message, count=len(ordered))
+        related = [RelatedDraft(place, "used here too") for place in ordered[1 : 1 + MAX_RELATED]]
+        self._context.drafts.append(Draft(code, ordered[0], message, help_, related=related))
+
+    def _source_order(self, place: Place) -> tuple[int, int]:
+        # Uses within a section were recorded in source order, and the sort is stable.
+        order = self._context.documents[place.document].order
+        section = str(place.path[0])
+        if section in ("failures", "routing"):
+            section = f"{section}.{place.path[1]}"
+        return place.document, order.get(section, 0)

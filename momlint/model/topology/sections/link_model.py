@@ -1,0 +1,275 @@
+"""Defines the brokers and links of the topology file format as pydantic models."""
+
+# pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.
+from typing import Annotated, Any, Literal
+
+from pydantic import (
+    BeforeValidator,
+    ConfigDict,
+    Discriminator,
+    Field,
+    Tag,
+    WithJsonSchema,
+    model_validator,
+)
+
+from momlint.model.topology.sections.forms import (
+    LARGEST_NUMBER,
+    by_direction_form,
+    has_ends,
+    read_float,
+)
+from momlint.model.topology.sections.kinds import Count, Flag, Id, Model, Path, Takes, Text
+from momlint.model.topology.sections.selector_model import BrokerSelectors, Selectors, Variables
+from momlint.model.topology.syntaxes import Syntax
+
+BrokerIds = Annotated[list[Id], Takes("a list of broker ids")]
+Ends = Annotated[list[Selectors], Field(min_length=2, max_length=2), Takes("a list of two broker ids")]
+Texts = Annotated[list[Text], Takes("a list of strings")]
+TopicNames = Annotated[list[Id], Takes("a list of topic names")]
+
+Cost = Annotated[
+    float,
+    Field(gt=0, le=LARGEST_NUMBER, allow_inf_nan=False),
+    BeforeValidator(read_float),
+    Takes("a number greater than 0"),
+]
+Milliseconds = Annotated[
+    float,
+    Field(ge=0, le=LARGEST_NUMBER, allow_inf_nan=False),
+    BeforeValidator(read_float),
+    Takes("a number of milliseconds, 0 or more"),
+]
+Probability = Annotated[
+    float,
+    Field(ge=0, le=1, allow_inf_nan=False),
+    BeforeValidator(read_float),
+    Takes("a probability from 0 to 1"),
+]
+Costs = Annotated[
+    Annotated[Cost, Tag("\0one")]
+    | Annotated[dict[Id, Cost], Tag("\0ways"), Takes("a mapping from directions to numbers")],
+    Discriminator(by_direction_form),
+    Takes("a number greater than 0"),
+]
+Latencies = Annotated[
+    Annotated[Milliseconds, Tag("\0one")]
+    | Annotated[dict[Id, Milliseconds], Tag("\0ways"), Takes("a mapping from directions to numbers")],
+    Discriminator(by_direction_form),
+    Takes("a number of milliseconds, 0 or more"),
+]
+
+
+class GuardEntry(Model):
+    """Loop prevention settings for a bridged topology."""
+
+    split_horizon: Annotated[Literal["none", "connection", "link"], Takes("none, connection or link")] | None = Field(
+        None,
+        description="Stops a broker from sending a message back over the connection or the link on which it arrived: "
+        "connection, link or none.",
+    )
+    hops: Count | None = Field(
+        None, description="The default `max_hops` for links. On a broker, it applies to that broker's outgoing links."
+    )
+    visited: Text | None = Field(
+        None,
+        description="How loop detection identifies the brokers that a message has visited: broker (by id), site, "
+        "address, or none to disable it.",
+    )
+    once: Flag | None = Field(
+        None,
+        description="If true, and several links would forward a message to the same broker under the same topic, "
+        "only the first link in the file is used.",
+    )
+
+
+class FilterEntry(Model):
+    """A topic filter on a link in a bridged topology. The first matching filter applies."""
+
+    filter: Annotated[str, Field(min_length=1), Takes("a filter of topics"), WithJsonSchema({"type": "string"})] = (
+        Field(description="The topics to forward, using the wildcards of `routing.syntax`.")
+    )
+    strip: Text = Field("", description="A prefix to remove from the topic, if present. Applied before `add`.")
+    add: Text = Field("", description="A prefix to add to the topic.")
+    deny: Flag = Field(False, description="If true, matching topics are blocked.")
+    to: Id | None = Field(
+        None,
+        description="The topic under which all matching messages are forwarded. It has no wildcards, and excludes "
+        "`strip`, `add` and `deny`.",
+    )
+    to_syntax: Annotated[Syntax, Takes("mqtt, amqp, nats, jms or kafka")] | None = Field(
+        None, description="The syntax in which `to` is written. Defaults to the syntax of the link."
+    )
+
+
+class ChoiceEntry(Model):
+    """Makes a link one of several alternatives, of which the broker picks one for each message."""
+
+    group: Id = Field(description="The name of the choice. It applies to the links that leave the same broker.")
+    alternative: Id | None = Field(
+        None, description="Links with the same alternative are picked together. Defaults to the link's id."
+    )
+    optional: Flag = Field(False, description="If true, the broker may also pick no link of the group.")
+    fallback: Flag = Field(
+        False,
+        description="If true, the link may take a message, but is assumed not to deprive a working link of the group "
+        "that is no fallback.",
+    )
+
+
+class BrokerEntry(Model):
+    """The attributes of a broker. All are optional."""
+
+    for_each: Variables | None = Field(
+        None,
+        description="Declares a broker for each combination of these variables, which the name and the attributes use "
+        "as {n}. Give each a list, or a range that is padded to the width of its first number.",
+    )
+    neighbours: BrokerSelectors | None = Field(None, description="All brokers to which this broker has a two-way link.")
+    publishes: TopicNames | None = Field(None, description="All topics that have a publisher at this broker.")
+    subscribes: TopicNames | None = Field(None, description="All topics that have a subscriber at this broker.")
+    address: Text | None = Field(None, description="Network address, shown in messages; not resolved.")
+    site: Text | None = Field(None, description="The site where the broker runs.")
+    tags: Texts | None = Field(None, description="Labels to group brokers by.")
+    processing_ms: Milliseconds | None = Field(
+        None, description="Time the broker spends on a message, in milliseconds; 0 by default."
+    )
+    availability: Probability | None = Field(
+        None, description="Probability from 0 to 1 that the broker is up. Unknown if omitted."
+    )
+    transit: Flag = Field(
+        True,
+        description="If false, the broker serves only its own clients and does not forward messages for other brokers.",
+    )
+    guard: GuardEntry | None = Field(None, description="Loop prevention for this broker. Overrides `routing.guard`.")
+    config: Path | None = Field(
+        None, description="The broker's config file, relative to this file. Its bridges become links."
+    )
+    kind: Annotated[str, Takes("the name of a product")] | None = Field(
+        None, description="The broker product of `config`. Detected from the file name and content if omitted."
+    )
+    version: Text | None = Field(
+        None,
+        description="The release of the product, such as 3.13. By default the one in the image tag or the current one.",
+    )
+    hosts: Texts | None = Field(
+        None, description="The addresses (host or host:port) that other brokers' config files use for this broker."
+    )
+    prefix: Text | None = Field(
+        None,
+        description="Bridged topologies: the prefix that this broker adds internally to publications and "
+        "subscriptions written in `routing.syntax`, such as amq/topic/ for MQTT on RabbitMQ.",
+    )
+    external: Flag = Field(
+        False, description="If true, this is a third-party broker whose configuration is unknown and is not checked."
+    )
+
+
+def _one_way_or_both(schema: dict[str, Any]) -> None:
+    schema["oneOf"] = [
+        {"required": ["between"], "not": {"anyOf": [{"required": ["from"]}, {"required": ["to"]}]}},
+        {"required": ["from", "to"], "not": {"required": ["between"]}},
+    ]
+
+
+class LinkEntry(Model):
+    """A link between brokers. Use `between` for a two-way link, or `from` and `to` for a one-way link."""
+
+    model_config = ConfigDict(json_schema_extra=_one_way_or_both)
+
+    id: Id = Field(
+        "",
+        description="The link's name. Defaults to a--b, or a->b for a one-way link. Required for parallel links.",
+    )
+    between: Ends = Field(
+        default_factory=list,
+        description="The two brokers of a link that carries messages both ways. Selectors make a link for each pair.",
+    )
+    source: Selectors = Field(
+        "",
+        alias="from",
+        description="The broker where a one-way link begins, or a selector.",
+    )
+    target: Selectors = Field(
+        "",
+        alias="to",
+        description="The broker where a one-way link ends, or a selector.",
+    )
+    cost: Costs = Field(
+        1.0,
+        description="The link's cost for shortest-path routing, greater than 0, in any unit. Give one number, or one "
+        "per direction: {a->b: 1, b->a: 4}.",
+    )
+    latency_ms: Latencies = Field(
+        0.0,
+        description="The link's latency in milliseconds. Give one number, or one per direction.",
+    )
+    availability: Probability | None = Field(
+        None,
+        description="Probability from 0 to 1 that the link is up. Unknown if omitted.",
+    )
+
+    connection: Id | None = Field(
+        None, description="Bridged topologies: the connection that the link belongs to, for split horizon."
+    )
+    topics: Annotated[list[FilterEntry], Takes("a list such as {filter: …, strip: …, add: …}")] | None = Field(
+        None, description="Bridged topologies: the topics that the link forwards. Defaults to all topics."
+    )
+    max_hops: Count | None = Field(
+        None, description="Bridged topologies: a message can cross this link only within its first `max_hops` hops."
+    )
+    counter: Id | None = Field(
+        None,
+        description="Bridged topologies: the name of a separate hop counter, such as one per protocol. `max_hops` "
+        "counts only links with the same counter.",
+    )
+    demand_hops: Count | None = Field(
+        None,
+        description="Bridged topologies: forward a message only if a matching subscription is within this many "
+        "demand-driven links, including this one.",
+    )
+    per_subscription: Flag = Field(
+        False,
+        description="Bridged topologies: if true, the link sends one copy for each subscription within `demand_hops`.",
+    )
+    deduplicated: Flag = Field(
+        False,
+        description="Bridged topologies: if true, the receiver passes on only the first copy of the link's messages.",
+    )
+
+    echo: Flag = Field(
+        False,
+        description="Bridged topologies: if true, the receiving broker may send messages back over the same "
+        "connection.",
+    )
+    alternatives: Annotated[dict[Id, BrokerSelectors], Takes("a mapping from an end to a list of brokers")] | None = (
+        Field(
+            None,
+            description="Bridged topologies: maps an endpoint of the link to its failover brokers, in order.",
+        )
+    )
+    choice: ChoiceEntry | None = Field(
+        None,
+        description="Bridged topologies: the link competes for messages, or forwards them only under a condition. "
+        "Delivery must hold for every choice.",
+    )
+    unguarded: Flag = Field(
+        False,
+        description="Bridged topologies: if true, the link bypasses loop prevention, like a shovel. It does not "
+        "count as a hop and can return a message to a visited broker.",
+    )
+    forgets: Flag = Field(
+        False,
+        description="Bridged topologies: if true, the link is unguarded and also resets a message's hop counts and "
+        "visited brokers, like a protocol gateway. Split horizon still applies.",
+    )
+    durable: Flag | None = Field(
+        None,
+        description="Bridged topologies: whether the link delivers the messages of an outage once it is back. Unknown "
+        "if omitted.",
+    )
+    syntax: Annotated[Syntax, Takes("mqtt, amqp, nats, jms or kafka")] | None = Field(
+        None, description="Bridged topologies: the filter syntax of `topics`. Defaults to `routing.syntax`."
+    )
+
+    _ends = model_validator(mode="after")(has_ends)

@@ -1,0 +1,64 @@
+"""Detects selectors, so that a topology without any imports no expander, and names that were meant as ranges."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.model.topology.sections.selector_text import has_selector_syntax
+from momlint.model.topology.spellings import SCENARIO_KEYS
+from momlint.model.topology.takeover import ROLES, target_names
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import TopologyFile
+
+#: The ranges of shells and of Ansible inventories.
+_FOREIGN_RANGE = re.compile(r"\{(\d+)\.\.(\d+)\}|\[(\d+):(\d+)\]")
+
+
+def has_selectors(model: TopologyFile) -> bool:
+    """Return whether a document may have something for `selecting` to expand."""
+    for topic in filter(None, (model.topics or {}).values()):
+        if topic.for_each or topic.excepted or topic.min_matches:
+            return True
+        for items in (topic.publishers, topic.subscribers, topic.never, topic.never_others):
+            if any(isinstance(item, str) and "{" in item for item in items or ()):
+                return True
+    return any(map(has_selector_syntax, _references(model)))
+
+
+def _references(model: TopologyFile) -> Iterator[str]:
+    """Yield the names and selectors outside ``topics``."""
+    for link in model.links or ():
+        yield from link.between or (link.source, link.target)
+        for end, targets in (link.alternatives or {}).items():
+            yield from (end, *targets)
+    for broker in filter(None, (model.brokers or {}).values()):
+        yield from broker.neighbours or ()
+    for section in (model.groups, *(getattr(model.failures, key, None) for key in SCENARIO_KEYS)):
+        for items in (section or {}).values():
+            yield from items or ()
+    for key, entry in ((model.failures and model.failures.takeover) or {}).items():
+        yield from (key, *target_names(entry, *ROLES))
+    if model.failures is not None:
+        for _, case in model.failures.tolerated_cases():
+            yield from target_names(case.among or [])
+
+
+def ranges_in_names(model: TopologyFile, number: int) -> Iterator[Draft]:
+    """Warn of each broker with a name such as ``store-{001..200}``, which is one broker."""
+    for name in model.brokers or ():
+        ranges = list(_FOREIGN_RANGE.finditer(name))
+        if not ranges:
+            continue
+        key, variables = name, []
+        for position, found in enumerate(ranges, 1):
+            variable = "n" if len(ranges) == 1 else f"n{position}"
+            key = key.replace(found[0], f"{{{variable}}}", 1)
+            variables.append(f"{variable}: {'..'.join(filter(None, found.groups()))}")
+        help_ = f'write `"{key}": {{for_each: {{{", ".join(variables)}}}}}` under `brokers:`'
+        place = Place(number, ("brokers", name), "key")
+        yield Draft("MOM102", place, phrase("range-in-name", name=name), help_, warned=True)

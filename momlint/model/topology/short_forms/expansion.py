@@ -1,0 +1,181 @@
+"""Holds what the expanders of selectors share: the document, its brokers, the size limit and the findings."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Any, TypeVar
+
+from pydantic import BaseModel
+
+from momlint.base.name_patterns import VARIABLE, Bindings, substitute
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.model.topology.sections.selector_text import SelectorList
+from momlint.model.topology.selectors import BrokerIndex, Selected
+from momlint.model.topology.short_forms.origins import Match, Origins
+from momlint.model.topology.validation.validate import Path, ValidatedDocument, changed
+
+T = TypeVar("T")
+
+#: The most links, topics and items of lists that the selectors of one document may stand for.
+MAX_ENTRIES = 500_000
+#: Each entry of these sections costs far more to check than a link does.
+MAX_NAMED_ENTRIES = 100_000
+
+
+def substituted(value: T, bindings: Bindings) -> T:
+    """Return a validated value with the bound variables replaced in every string. Unchanged parts are shared."""
+    result: Any = value
+    if isinstance(value, SelectorList):
+        result = SelectorList(substitute(item, bindings) for item in value.items)
+    elif isinstance(value, str):
+        return substitute(result, bindings)  # type: ignore[return-value]
+    elif isinstance(value, list):
+        result = [substituted(item, bindings) for item in value]
+    elif isinstance(value, dict):
+        result = {substituted(key, bindings): substituted(item, bindings) for key, item in value.items()}
+    elif isinstance(value, BaseModel):
+        fields = {name: getattr(value, name) for name in value.model_fields_set}
+        new_fields = {name: substituted(field, bindings) for name, field in fields.items()}
+        return value if new_fields == fields else changed(value, **new_fields)
+    return value if result == value else result
+
+
+def variables_in(value: object) -> Iterator[str]:
+    """Yield each use of a variable in the strings of a validated value."""
+    if isinstance(value, str):
+        yield from VARIABLE.findall(value)
+    elif isinstance(value, list | tuple):
+        for item in value:
+            yield from variables_in(item)
+    elif isinstance(value, dict):
+        yield from variables_in(list(value.items()))
+    elif isinstance(value, BaseModel):
+        yield from variables_in(list(vars(value).values()))
+
+
+class Expansion:
+    """The state of one document while its selectors are expanded. `checked` is a copy, which the expanders change.
+
+    With `knows_all_names`, a name that `brokers` lacks is a mistake. Otherwise it may be a client or a virtual host,
+    and resolution decides. `may_lack_brokers` means that a part of ``brokers`` is unreadable.
+    """
+
+    def __init__(
+        self,
+        checked: ValidatedDocument,
+        number: int,
+        origins: Origins,
+        brokers: BrokerIndex,
+        *,
+        knows_all_names: bool,
+        may_lack_brokers: bool,
+    ) -> None:
+        assert checked.model is not None
+        self.model = changed(checked.model, failures=copy.copy(checked.model.failures))
+        self.checked = replace(
+            checked,
+            model=self.model,
+            drafts=list(checked.drafts),
+            kept=dict(checked.kept),
+            expanded=set(checked.expanded),
+            incomplete=set(checked.incomplete),
+            lost=set(checked.lost),
+            partial_topics=set(checked.partial_topics),
+            partial_failures=set(checked.partial_failures),
+            messages=dict(checked.messages),
+        )
+        self.number = number
+        self.origins = origins
+        self.brokers = brokers
+        self.knows_all_names = knows_all_names
+        self.may_lack_brokers = may_lack_brokers
+        self._size = 0
+        self._reported: set[tuple[Place, str]] = set()
+
+    def place(self, *path: str | int) -> Place:
+        """Return the place of an entry in the document."""
+        return Place(self.number, path)
+
+    def indexed(self, path: Path, items: Sequence[T]) -> list[tuple[int, T]]:
+        """Pair the valid items of a written list with their source indices."""
+        return list(zip(self.checked.kept.get(path, range(len(items))), items, strict=True))
+
+    def set_positions(self, path: Path, positions: list[int], written: Path) -> None:
+        """Record the index in the list at `written` from which each item of the list at `path` comes."""
+        if written not in self.checked.kept or written in self.checked.expanded:
+            self.checked.expanded.add(path)
+        self.checked.kept[path] = positions
+
+    def add_match(self, path: Path, written: Path, name: str, total: int) -> None:
+        """Record that the entry at `written` stands for the one at `path`."""
+        self.origins.add_match(self.place(*path), Match(self.place(*written), name, total))
+
+    def select(self, selector: str, bindings: Bindings, place: Place) -> Selected | None:
+        """Return the brokers of a selector or of a `SelectorList`. Report one that matches nothing, and return None.
+
+        A name that is not declared selects itself if resolution has a better message for it, or may know it.
+        """
+        if isinstance(selector, SelectorList):
+            union: dict[str, Bindings] = {}
+            for index, item in enumerate(selector.items):
+                selected = self.select(item, bindings, self.place(*place.path, index))
+                if selected is None:
+                    return None
+                union = {**selected, **union}
+            unknown = [name for name in union if name not in self.brokers.brokers]
+            return {name: union[name] for name in (*self.brokers.in_order(union.keys() - unknown), *unknown)}
+        selected = self.brokers.select(selector, bindings)
+        if selected:
+            return selected
+        name = substitute(selector, bindings)
+        if self.brokers.is_name(selector, bindings) and (name == selector or not self.knows_all_names):
+            return {name: {}}
+        self.report_unmatched(selector, bindings, place)
+        return None
+
+    def report_unmatched(self, selector: str, bindings: Bindings, place: Place) -> None:
+        """Report a selector that matches nothing, for the first values with which that happens."""
+        if self.may_lack_brokers or (place, "MOM104") in self._reported:
+            return
+        used = [name for name in dict.fromkeys(VARIABLE.findall(selector)) if name in bindings]
+        if used:
+            values = " and ".join(f"`{name}` is `{bindings[name]}`" for name in used)
+            message = phrase("unmatched-for-values", pattern=selector, values=values)
+        else:
+            message = phrase("unmatched-broker-pattern", pattern=selector)
+        self.report("MOM104", place, message, self.brokers.advice_for(selector, bindings))
+
+    def report(self, code: str, place: Place, message: str, help_: str, *, warned: bool = False) -> None:
+        """Report a mistake once, however many matches of the entry have it."""
+        if (place, code) not in self._reported:
+            self._reported.add((place, code))
+            self.checked.drafts.append(Draft(code, place, message, help_, warned=warned))
+
+    def warn_of_unbound(self, entry: object, bound: Sequence[str], place: Place) -> None:
+        """Warn of a variable that is left in an entry which binds others, because it is probably misspelt."""
+        unbound = next(variables_in(entry), None)
+        if bound and unbound is not None:
+            help_ = f"use {' or '.join(f'`{{{name}}}`' for name in bound)}"
+            self.report("MOM102", place, phrase("unbound-variable", name=unbound), help_, warned=True)
+
+    def fits(self, count: int, place: Place) -> bool:
+        """Add `count` entries to the size of the expansion. Report the place and return False if it gets too large."""
+        if self._size + count > MAX_ENTRIES:
+            self.refuse_size(MAX_ENTRIES, "links and other entries", place)
+            return False
+        self._size += count
+        return True
+
+    def refuse_size(self, limit: int, what: str, place: Place) -> None:
+        """Report an entry with which the expansion exceeds a limit."""
+        self.checked.is_too_large = True
+        message = phrase("expansion-too-large", limit=f"{limit:,}", what=what)
+        self.report("MOM102", place, message, "narrow the selectors, for example with a variable that they share")
+
+    def lose(self, section: str) -> None:
+        """Mark a section as lacking an entry, so that references to its names are not reported."""
+        self.checked.incomplete.add(section)
+        self.checked.lost.add(section)

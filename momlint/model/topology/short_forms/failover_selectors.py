@@ -1,0 +1,123 @@
+"""Expands the selectors in ``failures.takeover`` and ``failures.tolerate``, and the failover targets of links.
+
+``{"hub-{r}-*": ["hub-{r}-*"]}`` gives each hub the other hubs of its region. An exact key wins over a pattern.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.base.name_patterns import Bindings
+from momlint.base.phrasing import phrase
+from momlint.findings import Place
+from momlint.model.topology.short_forms.expansion import Expansion
+from momlint.model.topology.takeover import ROLES, target_names
+from momlint.model.topology.validation.validate import Path, changed
+
+if TYPE_CHECKING:
+    from momlint.model.topology.sections.failures_model import TakeoverEntry
+
+_TAKEOVER = ("failures", "takeover")
+
+
+def failover_targets(
+    expansion: Expansion, selectors: str | Sequence[str], failed: str | None, bindings: Bindings, path: Path
+) -> dict[str, int] | None:
+    """Return the targets at `path` with their source indices, without the `failed` broker. A mistake gives None."""
+    if isinstance(selectors, str):
+        items = [(0, selectors, Place(expansion.number, path, "value"))]
+    else:
+        items = [(index, item, expansion.place(*path, index)) for index, item in expansion.indexed(path, selectors)]
+    targets: dict[str, int] = {}
+    for index, selector, place in items:
+        selected = expansion.select(selector, bindings, place)
+        if selected is None or not expansion.fits(len(selected), expansion.place(*path)):
+            return None
+        for name in selected:
+            targets.setdefault(name, index)
+    return {name: index for name, index in targets.items() if name != failed}
+
+
+def expand_among(expansion: Expansion) -> None:
+    """Replace the selectors in each ``among`` of ``tolerate`` with their brokers. A mistake leaves none."""
+    failures = expansion.model.failures
+    if failures is None:
+        return
+    cases = []
+    for case_path, case in failures.tolerated_cases():
+        if case.among is None:
+            cases.append(case)
+            continue
+        path = (*case_path, "among")
+        selected = failover_targets(expansion, case.among, None, {}, path)
+        if selected is None:
+            expansion.checked.incomplete.add("failures.tolerate")
+        expansion.set_positions(path, list((selected or {}).values()), path)
+        cases.append(changed(case, among=list(selected or ())))
+    if any(case.among is not None for case in cases):
+        tolerate = cases if isinstance(failures.tolerate, list) else cases[0]
+        expansion.model.failures = changed(failures, tolerate=tolerate)
+
+
+def report_two_patterns(expansion: Expansion, broker: str, first: str, place: Place) -> None:
+    """Report the key at `place`, which selects a broker that the pattern `first` selects too."""
+    message = phrase("two-patterns", broker=broker, first=first, second=place.path[-1])
+    expansion.report("MOM102", place, message, f"narrow one pattern, or give `{broker}` an entry of its own")
+
+
+def expand_takeover(expansion: Expansion, exact_keys: Collection[str], patterns: dict[str, str]) -> None:
+    """Give each selected broker its own entry in ``takeover``.
+
+    `exact_keys` are the keys of all documents. `patterns` collects the pattern that has selected each broker.
+    """
+    failures = expansion.model.failures
+    if failures is None or not failures.takeover:
+        return
+    takeover: dict[str, TakeoverEntry] = {}
+    for key, entry in failures.takeover.items():
+        is_pattern = expansion.brokers.is_selector(key)
+        if not is_pattern and not any(map(expansion.brokers.is_selector, target_names(entry, *ROLES))):
+            takeover[key] = entry
+            continue
+        place = expansion.place(*_TAKEOVER, key).key
+        selected = expansion.select(key, {}, place)
+        is_whole = selected is not None
+        for broker, bindings in (selected or {}).items():
+            if is_pattern and broker in exact_keys:
+                continue
+            if is_pattern and broker in patterns:
+                report_two_patterns(expansion, broker, patterns[broker], place)
+                is_whole = False
+                continue
+            patterns[broker] = key
+            targets = _entry(expansion, entry, broker, bindings, (*_TAKEOVER, key), (*_TAKEOVER, broker))
+            if targets is None:
+                is_whole = False
+                break
+            if targets:
+                takeover[broker] = targets
+                if is_pattern:
+                    expansion.add_match((*_TAKEOVER, broker), (*_TAKEOVER, key), broker, len(selected or ()))
+        if not is_whole:
+            expansion.checked.incomplete.add("failures.takeover")
+    failures.takeover = takeover
+
+
+def _entry(
+    expansion: Expansion, entry: TakeoverEntry, broker: str, bindings: Bindings, written: Path, path: Path
+) -> TakeoverEntry | None:
+    """Return the entry of one broker. It is an empty list if the broker is its only target."""
+    if isinstance(entry, str | list):
+        targets = failover_targets(expansion, entry, broker, bindings, written)
+        if targets is None:
+            return None
+        expansion.set_positions(path, list(targets.values()), written)
+        return list(targets)
+    by_role = {}
+    for role in ROLES:
+        names = _entry(expansion, getattr(entry, role), broker, bindings, (*written, role), (*path, role))
+        if not names:
+            return names
+        by_role[role] = names
+    return changed(entry, **by_role)

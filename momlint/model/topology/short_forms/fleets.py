@@ -1,0 +1,231 @@
+"""Expands the entries of ``topics`` that have ``for_each`` or selectors, and checks ``min_matches``.
+
+For example, ``for_each: "site{n}"`` repeats an entry for the brokers ``site1`` and ``site2``, and replaces ``{n}`` in
+its key and values. The matching brokers are called a fleet.
+
+A pattern whose only wildcard is ``*`` stays in its list. Resolution matches it once for all entries, and also against
+the deployed names of brokers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from momlint.base.name_patterns import VARIABLE, Bindings, substitute
+from momlint.base.phrasing import counted, phrase
+from momlint.findings import Place
+from momlint.model.topology.resolved import UNLISTED
+from momlint.model.topology.sections.selector_text import items_of
+from momlint.model.topology.selectors import BrokerIndex
+from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
+from momlint.model.topology.short_forms.list_selectors import shared_bindings
+from momlint.model.topology.validation.validate import Path, changed
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import TopicEntry
+
+_LISTS = ("publishers", "subscribers", "never", "never_others")
+_TEXTS = ("topic", "arrives_as", "tags")
+
+
+class _Mistake(NamedTuple):
+    """A finding at the value of one `key` of an entry."""
+
+    code: str
+    key: str
+    message: str
+    help: str
+
+
+class _Fleet(NamedTuple):
+    """The first broker of ``for_each`` with each set of values, and the entry's mistake if it has one."""
+
+    members: dict[str, Bindings]
+    mistake: _Mistake | None = None
+
+
+class _Items(NamedTuple):
+    """The items of an expanded list, their source indices, and whether each selector has matched."""
+
+    items: list[Any]
+    positions: list[int]
+    is_whole: bool
+
+
+class FleetExpander:
+    """Expands the topics of one document. An entry uses the first of `scopes` that satisfies it, or else the last."""
+
+    def __init__(self, expansion: Expansion, scopes: Sequence[BrokerIndex]) -> None:
+        self._expansion = expansion
+        self._scopes = scopes
+        self._written = expansion.model.topics or {}
+        self._topics: dict[str, TopicEntry | None] = {}
+        # The expanded lists of the current entry, by their key and the values of their variables.
+        self._lists: dict[tuple[str | None, ...], _Items] = {}
+
+    def expand(self) -> None:
+        """Replace each entry by those that it stands for."""
+        for key, entry in self._written.items():
+            if entry is None or not self._needs_expansion(entry):
+                self._topics[key] = entry
+                continue
+            self._lists.clear()
+            rows = self._rows(key, entry)
+            if not rows:
+                self._topics[key] = None
+                self._expansion.checked.partial_topics.add(key)
+                self._expansion.checked.incomplete.add("topics")
+            for match, bindings in rows:
+                self._add(key, entry, match, bindings, len(rows))
+        if self._written:
+            self._expansion.model.topics = self._topics
+
+    def _needs_expansion(self, entry: TopicEntry) -> bool:
+        if entry.for_each or entry.excepted or entry.min_matches:
+            return True
+        return any("{" in name and self._expansion.brokers.is_selector(name) for name in _selectors(entry))
+
+    def _rows(self, key: str, entry: TopicEntry) -> list[tuple[str, Bindings]]:
+        """Return the name and the bindings of each match of an entry. A mistake may leave none."""
+        expansion = self._expansion
+        for brokers in self._scopes:
+            members, mistake = _fleet(entry, brokers)
+            if mistake is None:
+                break
+        if mistake is not None and not (mistake.code == "MOM104" and expansion.may_lack_brokers):
+            place = Place(expansion.number, ("topics", key, mistake.key), "value")
+            expansion.report(mistake.code, place, mistake.message, mistake.help)
+        if expansion.knows_all_names and entry.for_each:
+            for index, selector in expansion.indexed(("topics", key, "except"), entry.excepted or ()):
+                if not expansion.brokers.select(selector, {}):
+                    expansion.report_unmatched(selector, {}, expansion.place("topics", key, "except", index))
+        uses = list(variables_in([key, [getattr(entry, name) for name in (*_LISTS, *_TEXTS)]]))
+        selectors = [selector for selector in _selectors(entry) if expansion.brokers.is_selector(selector)]
+        rows: list[tuple[str, Bindings]] = []
+        if entry.for_each is None:
+            members = {"": {}}
+        for broker, bindings in members.items():
+            extended = shared_bindings(expansion, [bindings], selectors, uses, ("topics", key))
+            for row in extended or ():
+                more_values = [value for name, value in row.items() if name not in bindings]
+                rows.append((" ".join(filter(None, (broker, *more_values))), row))
+            if extended is None or len(self._topics) + len(rows) > MAX_NAMED_ENTRIES:
+                expansion.refuse_size(MAX_NAMED_ENTRIES, "entries", expansion.place("topics", key).key)
+                return []
+        return rows
+
+    def _add(self, key: str, entry: TopicEntry, match: str, bindings: Bindings, total: int) -> None:
+        """Add the entry for one match. If its key is taken, the key becomes a label."""
+        expansion, checked = self._expansion, self._expansion.checked
+        name = filter_ = substitute(key, bindings)
+        if match and (name in self._written or name in self._topics):
+            name = f"{name} for {match}"
+        fields = {field: substituted(getattr(entry, field), bindings) for field in _TEXTS}
+        if name != filter_ and not fields["topic"]:
+            fields["topic"] = filter_
+        if expansion.knows_all_names:
+            expansion.warn_of_unbound([name, fields], list(bindings), expansion.place("topics", key).key)
+        is_whole = key not in checked.partial_topics
+        for role in _LISTS:
+            if getattr(entry, role):
+                listed = self._list(getattr(entry, role), bindings, ("topics", key, role))
+                fields[role] = listed.items
+                positions = listed.positions
+                if role == "subscribers":
+                    positions = self._distinct_positions(positions, ("topics", name, role))
+                expansion.set_positions(("topics", name, role), positions, ("topics", key, role))
+                is_whole = is_whole and listed.is_whole
+        self._topics[name] = changed(entry, for_each=None, excepted=None, min_matches=None, **fields)
+        if match:
+            expansion.add_match(("topics", name), ("topics", key), match, total)
+        if not is_whole:
+            checked.partial_topics.add(name)
+            checked.incomplete.add("topics")
+        if key in checked.messages:
+            checked.messages[name] = checked.messages[key]
+
+    def _distinct_positions(self, positions: Sequence[int], path: Path) -> list[int]:
+        """Give each match of a selector its own index, because the findings at one subscriber's place are merged."""
+        expansion = self._expansion
+        distinct = []
+        for number, position in enumerate(positions):
+            if number and position == positions[number - 1]:
+                distinct.append(UNLISTED - number)  # No written item has a negative index.
+                expansion.origins.add(expansion.place(*path, distinct[-1]), expansion.place(*path, position))
+            else:
+                distinct.append(position)
+        return distinct
+
+    def _list(self, items: Sequence[Any], bindings: Bindings, path: Path) -> _Items:
+        """Expand one list. The matches of an entry share it if it uses the same values."""
+        cache_key = (str(path[-1]), *map(bindings.get, variables_in(items)))
+        if cache_key not in self._lists:
+            expanded: list[Any] = []
+            positions: list[int] = []
+            is_whole = True
+            for index, item in self._expansion.indexed(path, items):
+                new_items = self._items(item, bindings, self._expansion.place(*path, index))
+                is_whole = is_whole and bool(new_items)
+                expanded += new_items
+                positions += [index] * len(new_items)
+            self._lists[cache_key] = _Items(expanded, positions, is_whole)
+        return self._lists[cache_key]
+
+    def _items(self, item: Any, bindings: Bindings, place: Place) -> list[Any]:
+        """Return what one item of a list stands for, or nothing after a mistake."""
+        expansion = self._expansion
+        new_item = substituted(item, bindings)
+        if not isinstance(item, str) or "{" not in item:
+            return [new_item]
+        if "{" not in new_item and not expansion.knows_all_names:
+            return [new_item]
+        selected = expansion.select(item, bindings, place)
+        if selected is None:
+            return []
+        if "{" not in new_item:
+            return [new_item]
+        return list(selected) if expansion.fits(len(selected), place) else []
+
+
+def _fleet(entry: TopicEntry, brokers: BrokerIndex) -> _Fleet:
+    """Match the ``for_each`` of an entry, and compare the number of its brokers with ``min_matches``."""
+    members: dict[str, Bindings] = {}
+    matched: set[str] = set()
+    if entry.for_each is None:
+        if entry.excepted:
+            message = phrase("requirement-needs-key", key="except", needed="for_each")
+            return _Fleet({}, _Mistake("MOM102", "except", message, "add `for_each`, or remove `except`"))
+        for selector in filter(brokers.is_selector, _selectors(entry)):
+            matched.update(brokers.select(selector, {}))
+    else:
+        excepted = {broker for selector in entry.excepted or () for broker in brokers.select(selector, {})}
+        first_brokers: dict[tuple[tuple[str, str], ...], str] = {}
+        for selector in items_of(entry.for_each):
+            if not VARIABLE.search(selector):
+                help_ = 'write one name in braces, as in `for_each: "site{n}"`'
+                return _Fleet({}, _Mistake("MOM102", "for_each", phrase("fleet-without-variable"), help_))
+            selected = brokers.select(selector, {})
+            if excepted.issuperset(selected):
+                message = phrase("unmatched-broker-pattern", pattern=selector)
+                help_ = "correct it; `momlint inspect` lists the brokers"
+                return _Fleet({}, _Mistake("MOM104", "for_each", message, help_))
+            for broker, bindings in selected.items():
+                if broker not in excepted:
+                    matched.add(broker)
+                    if first_brokers.setdefault(tuple(bindings.items()), broker) == broker:
+                        members.setdefault(broker, bindings)
+    if len(matched) < (entry.min_matches or 0):
+        message = phrase("too-few-matches", brokers=counted(len(matched), "broker"), least=entry.min_matches)
+        help_ = "restore the missing broker or its name, or lower `min_matches`; `momlint inspect` lists the brokers"
+        return _Fleet(members, _Mistake("MOM104", "min_matches", message, help_))
+    return _Fleet(members)
+
+
+def _selectors(entry: TopicEntry) -> Iterator[str]:
+    """Yield the names and selectors of brokers in the lists of an entry."""
+    for key in _LISTS:
+        for item in getattr(entry, key) or ():
+            name = item if isinstance(item, str) else getattr(item, "broker", None)
+            if name:
+                yield name

@@ -1,0 +1,125 @@
+"""Expands the selectors in colours, groups and ``neighbours``.
+
+A colour or group whose key has a variable is repeated. ``"{r}-down": ["hub-{r}-*"]`` is one colour for each region.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+
+from momlint.base.name_patterns import VARIABLE, Bindings, substitute
+from momlint.base.phrasing import phrase
+from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, variables_in
+from momlint.model.topology.spellings import SCENARIO_KEYS
+from momlint.model.topology.validation.validate import Path, changed
+
+
+def shared_bindings(
+    expansion: Expansion, rows: list[Bindings], selectors: Sequence[str], uses: Sequence[str], path: Path
+) -> list[Bindings] | None:
+    """Extend each of `rows` with the values of the variables that occur twice in `uses`, the variables of an entry.
+
+    The first of the `selectors` that has such a variable and matches a broker binds it. A variable that occurs only
+    once is a plain wildcard. Report the entry at `path` and return None if there are too many rows.
+    """
+    for selector in selectors:
+        shared = [name for name in VARIABLE.findall(selector) if uses.count(name) > 1]
+        if all(name in row for row in rows for name in shared):
+            continue
+        extended: list[Bindings] = []
+        # The distinct new values, by the values that a row gives to the selector.
+        known: dict[tuple[str | None, ...], list[tuple[tuple[str, str], ...]]] = {}
+        for row in rows:
+            given = tuple(map(row.get, VARIABLE.findall(selector)))
+            if given not in known:
+                matches = expansion.brokers.select(selector, row).values()
+                new_values = (tuple(item for item in match.items() if item[0] in shared) for match in matches)
+                known[given] = list(dict.fromkeys(new_values))
+            extended += [{**row, **dict(values)} for values in known[given]] or [row]
+            if len(extended) > MAX_NAMED_ENTRIES:
+                expansion.refuse_size(MAX_NAMED_ENTRIES, "entries", expansion.place(*path).key)
+                return None
+        rows = extended
+    return rows
+
+
+def expand_failure_lists(expansion: Expansion, other_names: Collection[str]) -> None:
+    """Expand the groups and colours. `other_names` are those of links and groups, which are never patterns."""
+    model = expansion.model
+    if model.groups:
+        model.groups = _expand_section(expansion, model.groups, ("groups",), other_names)
+    for key in SCENARIO_KEYS:
+        section = getattr(model.failures, key, None)
+        if section:
+            setattr(model.failures, key, _expand_section(expansion, section, ("failures", key), other_names))
+
+
+def _expand_section(
+    expansion: Expansion, section: Mapping[str, list[str] | None], path: Path, other_names: Collection[str]
+) -> dict[str, list[str] | None]:
+    checked = expansion.checked
+    expanded: dict[str, list[str] | None] = {}
+    for key, items in section.items():
+        selectors = [item for item in items or () if expansion.brokers.is_selector(item) and item not in other_names]
+        if not items or not selectors:
+            expanded[key] = items
+            continue
+        written = (*path, key)
+        indexed = expansion.indexed(written, items)
+        rows = shared_bindings(expansion, [{}], selectors, list(variables_in([key, items])), written)
+        # Rows with one name make one entry, so a key without a variable gets all their brokers.
+        members: dict[str, dict[str, int]] = {}
+        is_whole = rows is not None
+        for row in rows or ():
+            names = members.setdefault(substitute(key, row), {})
+            for index, item in indexed:
+                text = substitute(item, row)
+                selected = {} if text in other_names else expansion.brokers.select(item, row)
+                is_whole = is_whole and expansion.fits(len(selected), expansion.place(*written))
+                if not is_whole:
+                    break
+                # Resolution looks an unmatched item up as a link or a member, or else reports it.
+                for name in selected or [text]:
+                    names.setdefault(name, index)
+        for name, names in (members or {key: {}}).items():
+            if name != key and (name in section or name in expanded):
+                message = phrase("declared-twice", what=f"`{name}`")
+                expansion.report("MOM103", expansion.place(*written).key, message, "rename one of the two entries")
+                continue
+            expanded[name] = list(names)
+            expansion.set_positions((*path, name), list(names.values()), written)
+            if name != key:
+                expansion.add_match((*path, name), written, name, len(members))
+            if not is_whole or written in checked.partial_failures:
+                checked.partial_failures.add((*path, name))
+                checked.incomplete.add("groups" if path == ("groups",) else "failures.colours")
+    return expanded
+
+
+def expand_neighbours(expansion: Expansion) -> None:
+    """Replace the selectors in ``neighbours`` by the other brokers that they select."""
+    brokers = dict(expansion.model.brokers or {})
+    for broker, entry in brokers.items():
+        if entry is None or not entry.neighbours or not any(map(expansion.brokers.is_selector, entry.neighbours)):
+            continue
+        path = ("brokers", broker, "neighbours")
+        neighbours: dict[str, int] = {}
+        is_whole = True
+        for index, item in expansion.indexed(path, entry.neighbours):
+            place = expansion.origins.written(expansion.place(*path, index))
+            selected = expansion.select(item, {}, place)
+            if selected is None or not expansion.fits(len(selected), place):
+                is_whole = False
+                continue
+            for name in selected:
+                neighbours.setdefault(name, index)
+            if expansion.brokers.is_selector(item) and not expansion.origins.match_of(expansion.place(*path)):
+                expansion.add_match((*path, index), (*path, index), item, len(selected))
+        neighbours.pop(broker, None)
+        brokers[broker] = changed(entry, neighbours=list(neighbours))
+        expansion.set_positions(path, list(neighbours.values()), path)
+        if not is_whole:
+            expansion.checked.expanded.discard(path)
+            expansion.lose("links")
+    if brokers:
+        expansion.model.brokers = brokers

@@ -1,0 +1,65 @@
+"""Expands all selectors in the documents of one topology, once its brokers are known."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from momlint.model.topology.selectors import Attributes, BrokerIndex
+from momlint.model.topology.short_forms.broker_lists import first_free_link
+from momlint.model.topology.short_forms.expansion import Expansion
+from momlint.model.topology.short_forms.failover_selectors import expand_among, expand_takeover
+from momlint.model.topology.short_forms.fleets import FleetExpander
+from momlint.model.topology.short_forms.link_selectors import expand_links
+from momlint.model.topology.short_forms.list_selectors import expand_failure_lists, expand_neighbours
+from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.validation.validate import ValidatedDocument
+from momlint.source import Document
+
+
+def expand_selectors(
+    documents: Sequence[ValidatedDocument],
+    trees: Sequence[Document],
+    origins: Origins,
+    lost: Collection[str],
+    deployed: Sequence[Collection[str]] = (),
+) -> list[ValidatedDocument]:
+    """Return copies of the documents with names in place of selectors. The copies also have the mistakes.
+
+    `trees` are the documents as written, and `lost` the sections that an unreadable file may have added to. For a
+    deployment, `deployed` has the names of its brokers: first those that a ``for_each`` prefers, and last all of them.
+    """
+    models = [checked.model for checked in documents if checked.model is not None]
+    declared: dict[str, Attributes | None] = {}
+    has_config = False
+    for model in models:
+        for name, entry in (model.brokers or {}).items():
+            declared.setdefault(name, entry)
+            has_config = has_config or bool(entry and entry.config)
+    scopes = [BrokerIndex({name: declared.get(name) for name in sorted(names)}) for names in deployed]
+    scopes = scopes or [BrokerIndex(declared)]
+    may_lack_brokers = "brokers" in lost or any("brokers" in checked.lost for checked in documents)
+    exact_keys = {key for model in models if model.failures for key in model.failures.takeover or ()}
+    other_names = {link.id for model in models for link in model.links or ()}
+    other_names.update(name for model in models for name in model.groups or ())
+    takeover_patterns: dict[str, str] = {}
+    expanded = []
+    for number, (checked, tree) in enumerate(zip(documents, trees, strict=True)):
+        if checked.model is None:
+            expanded.append(checked)
+            continue
+        expansion = Expansion(
+            checked,
+            number,
+            origins,
+            scopes[-1],
+            knows_all_names=not (deployed or has_config),
+            may_lack_brokers=may_lack_brokers,
+        )
+        expand_links(expansion, first_free_link(checked, tree))
+        expand_neighbours(expansion)
+        FleetExpander(expansion, scopes).expand()
+        expand_failure_lists(expansion, other_names)
+        expand_takeover(expansion, exact_keys, takeover_patterns)
+        expand_among(expansion)
+        expanded.append(expansion.checked)
+    return expanded

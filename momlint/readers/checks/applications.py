@@ -1,0 +1,370 @@
+"""Checks each application against its broker: its connection, its login and the names it uses (MOM808, MOM830).
+
+A *session* is an application's use of one broker, and its `ClientHop` is the result of checking it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cache, cached_property
+from typing import Final, NamedTuple
+
+from momlint.base.loading import load
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
+from momlint.findings.verdict import Condition, Standing
+from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName, Direction, NameKind
+from momlint.model.facts.stores import Location
+from momlint.model.network.applications import (
+    Account,
+    Application,
+    ApplicationUse,
+    ClientSession,
+    SessionRefusal,
+    SettingsFault,
+)
+from momlint.model.network.broker import Broker
+from momlint.model.network.clusters import location_of
+from momlint.model.network.network import Network
+from momlint.model.network.outcomes import ConditionOutcome
+from momlint.model.network.rights import Login
+from momlint.readers.checks.certainty import OTHER_ADDRESS, OTHER_MEMBER, doubt_about, doubted, graded
+from momlint.readers.checks.client_addresses import Attempt, are_fixed, dialled_members
+from momlint.readers.checks.hops.advertising import with_advertised
+from momlint.readers.checks.hops.clients import blaming_port, judge_client
+from momlint.readers.checks.hops.remote import Remotes
+from momlint.readers.checks.hops.starting import start_of
+from momlint.readers.checks.misspelt_names import with_near_misses
+
+_OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
+_OF_HIDDEN_ADDRESS: Final[Sequence[ConditionOutcome]] = [
+    ConditionOutcome(condition, Standing.ASSUMED, "the address is hidden") for condition in _OF_CONNECTIONS
+]
+#: From the best outcome to the worst.
+_PREFERENCE: Final = (Standing.MET, Standing.ASSUMED, Standing.BROKEN)
+
+
+class ApplicationResults(NamedTuple):
+    """The hops of all applications, and their faults."""
+
+    hops: tuple[ClientHop, ...]
+    problems: tuple[Problem, ...]
+
+
+def judge_applications(network: Network) -> ApplicationResults:
+    """Check every session of the applications that are attached to a network."""
+    judge = _Judge(network)
+    judged = [hop for application in network.attached.applications for hop in judge.hops(application)]
+    hops, misspellings = with_near_misses(judged, judge.declared)
+    return ApplicationResults(tuple(hops), (*judge.problems, *misspellings))
+
+
+class _Judge:
+    def __init__(self, network: Network) -> None:
+        self.problems: list[Problem] = []
+        self._network = network
+        applications, resolutions = network.attached
+        peers = network.peers
+        names = {application.owner.id: application.name for application in applications}
+        self._remotes = Remotes(
+            replace(peers, resolutions={**peers.resolutions, **resolutions}, names={**names, **peers.names})
+        )
+        self._accounts: Callable[[str], Callable[[Broker, ClientSession], Account | None]]
+        self._accounts = cache(lambda hook: load(hook)(network))
+        #: The declared names of each kind at each broker that a client uses.
+        self.declared: dict[tuple[str, NameKind], Mapping[str, Location]] = {}
+        several = (cluster for cluster in network.clusters if len(cluster.members) > 1)
+        self._cluster_at = {node: cluster for cluster in several for node in cluster.nodes}
+        for cluster in network.clusters:
+            if topics := {store.name: store.location for store in cluster.stores if store.is_topic}:
+                self.declared[cluster.name, "topic"] = topics
+
+    def hops(self, application: Application) -> list[ClientHop]:
+        """Check each session of an application.
+
+        Some applications have one address for containers and one for the host, and use only one of them. So a
+        refusal is in doubt if another setting reaches the same broker.
+        """
+        hops, faults = [], []
+        for session in application.sessions:
+            first = len(self.problems)
+            hops.append(self._hop(application, session))
+            faults.append(range(first, len(self.problems)))
+        for session, hop, positions in zip(application.sessions, hops, faults, strict=True):
+            doubt = session.doubt
+            if positions and not hop.is_reached and any(_is_alternative(other, hop) for other in hops):
+                doubt = OTHER_ADDRESS
+            for position in positions:
+                self.problems[position] = doubted(
+                    self.problems[position], *self._pairing_doubts(application, session), doubt
+                )
+        for slip in application.slips:
+            problem = _settings_problem(application.owner, slip)
+            message = phrase("client-setting-slips", client=application.name, why=slip.why)
+            self.problems.append(replace(problem, message=message, data={"client": application.name}))
+        return hops
+
+    def _pairing_doubts(self, application: Application, session: ClientSession) -> list[str]:
+        """Return why a client and the brokers of a session may never run together."""
+        addresses = filter(None, (connection.address for connection in session.connections))
+        return [self._remotes.peers.resolution(application.owner, address).doubt for address in addresses]
+
+    def _hop(self, application: Application, session: ClientSession) -> ClientHop:
+        """Check one session's connection, login and names, and return the result.
+
+        If the session reaches several brokers, the first that accepts it is the hop's. The others are its standbys.
+        """
+        owner = application.owner
+        hop = ClientHop(application.name, location_of(owner, session.at), is_observer=application.is_observer)
+        ports, attempts = self._connect(application, session)
+        outcomes = min((attempt.outcomes for attempt in attempts), key=_worst_rank, default=_OF_HIDDEN_ADDRESS)
+        outcomes = [_unusable(owner, session.fault)] if session.fault else outcomes
+        self._report_refusing_members(application, attempts)
+        hop = hop._replace(conditions=tuple(self._conditions(application, outcomes)), protocol=session.protocol)
+        login_locations = (connection.login_at for connection in session.connections)
+        if login_at := next((at for at in login_locations if at is not None), None):
+            hop = hop._replace(user_at=location_of(owner, login_at))
+        if session.client_id_at is not None:
+            hop = hop._replace(client_id=session.client_id, client_id_at=location_of(owner, session.client_id_at))
+        accounts = {broker: self._account(broker, session._replace(port=port)) for broker, port in ports.items()}
+        account, *others = accounts.values() or [Account("")]
+        hop = hop._replace(has_broker=bool(accounts))
+        self.declared.update(((account.node, kind), names) for kind, names in account.declared.items())
+        if account.refusal is not None:
+            doubt = session.virtual_host_doubt or session.login_doubt or account.refusal.doubt
+            hop = self._refuse_login(hop, account.refusal._replace(doubt=doubt), account)
+        if session.transactional_id is not None:
+            hop = hop._replace(transactional_id=self._name(application, session.transactional_id, account))
+        hop = hop._replace(routing_keys=_routing_keys(owner, session, account))
+        for key in hop.routing_keys:
+            if key.is_missing and key.direction:
+                from momlint.readers.checks.client_problems import unbound_problem
+
+                self.problems.append(unbound_problem(hop, key))
+        names = tuple(self._name(application, use, account) for use in session.uses)
+        hop = self._with_account(hop._replace(names=names, options=session.options), session, account)
+        if other_nodes := tuple(dict.fromkeys(other.node for other in others if other.node != account.node)):
+            hop = hop._replace(other_nodes=other_nodes, standbys=self._standbys(hop, session, attempts, accounts))
+        # The application may fall back on an address in another setting.
+        if sum(other.protocol == session.protocol for other in application.sessions) > 1:
+            return hop
+        cluster = self._cluster_at.get(account.node)
+        members = () if cluster is None else dialled_members(attempts, cluster)
+        return hop._replace(has_fixed_addresses=are_fixed(attempts), members=members)
+
+    def _report_refusing_members(self, application: Application, attempts: Sequence[Attempt]) -> None:
+        """Warn of a member that refuses a login which another member of its cluster accepts."""
+        peers = self._network.peers
+        clusters = [
+            self._cluster_at.get(peers.name_of(attempt.remote.broker)) if attempt.remote.broker else None
+            for attempt in attempts
+        ]
+        accepting = {
+            cluster.name for cluster, attempt in zip(clusters, attempts, strict=True) if cluster and attempt.may_work
+        }
+        for cluster, attempt in zip(clusters, attempts, strict=True):
+            for outcome in attempt.outcomes:
+                if cluster and cluster.name in accepting and outcome.condition is Condition.LOGIN and outcome.problem:
+                    self._report(application, graded(outcome.problem, OTHER_MEMBER))
+                    return
+
+    def _report(self, application: Application, problem: Problem) -> None:
+        message = phrase("client-refused", client=application.name, why=problem.message)
+        self.problems.append(replace(problem, message=message, data={**problem.data, "client": application.name}))
+
+    def _with_account(self, hop: ClientHop, session: ClientSession, account: Account) -> ClientHop:
+        queues = self._network.peers.manifest.client_queues.get(hop.client, ())
+        required = (ApplicationUse("queue", queue, session.at, "reads") for queue in queues)
+        start = start_of(self._remotes.running(account.node), self._network.outcomes)
+        return hop._replace(
+            node=account.node,
+            user=account.user,
+            readable=account.readable,
+            writable=account.writable,
+            grants_at=account.grants_at,
+            grants=account.grants,
+            mount=account.mount,
+            start=None if start is None else _condition(start),
+            required_queues=tuple(_required_queue(use, hop, account) for use in required),
+        )
+
+    def _standbys(
+        self, hop: ClientHop, session: ClientSession, attempts: Sequence[Attempt], accounts: Mapping[Broker, Account]
+    ) -> tuple[ClientHop, ...]:
+        """Return the hop at each other broker that accepts the session, in the order of its addresses."""
+        standbys: dict[str, ClientHop] = {}
+        for attempt in attempts:
+            account = accounts.get(attempt.remote.broker) if attempt.remote.broker and attempt.may_work else None
+            if account is None or account.refusal is not None or account.node in ("", hop.node, *standbys):
+                continue
+            conditions = (_condition(outcome) for outcome in attempt.outcomes if outcome.condition in _OF_CONNECTIONS)
+            standbys[account.node] = self._with_account(hop._replace(conditions=tuple(conditions)), session, account)
+        return tuple(standbys.values())
+
+    def _account(self, broker: Broker, session: ClientSession) -> Account:
+        hook = broker.family.accounts
+        account = None if hook is None else self._accounts(hook)(broker, session)
+        return account or Account(self._network.peers.name_of(broker))
+
+    def _doubt_about(self, account: Account) -> str:
+        return doubt_about(self._remotes.running(account.node))
+
+    def _doubt_about_right(self, name: ClientName, account: Account) -> str:
+        """Return why a missing right may be no fault."""
+        if len(self._clients_at[name.location]) > 1:
+            return "only the other services that share this setting use the name"
+        return self._doubt_about(account) or account.doubt
+
+    @cached_property
+    def _clients_at(self) -> Mapping[Location, set[str]]:
+        """Return the clients that get a name from each setting."""
+        clients = defaultdict(set)
+        for application in self._network.attached.applications:
+            for use in (use for session in application.sessions for use in session.uses):
+                clients[location_of(application.owner, use.at)].add(application.name)
+        return clients
+
+    def _refuse_login(self, hop: ClientHop, refusal: SessionRefusal, account: Account) -> ClientHop:
+        """Return the hop with a broken login. Report that, unless the connection fails earlier."""
+        if all(condition.standing is not Standing.BROKEN for condition in hop.conditions):
+            from momlint.readers.checks.client_problems import login_problem
+
+            self.problems.append(
+                graded(login_problem(hop, refusal, account), self._doubt_about(account), refusal.doubt)
+            )
+        broken = ClientCondition(Condition.LOGIN, Standing.BROKEN, refusal.why, account.grants_at or hop.location)
+        others = (condition for condition in hop.conditions if condition.condition is not Condition.LOGIN)
+        return hop._replace(conditions=(*others, broken))
+
+    def _connect(
+        self, application: Application, session: ClientSession
+    ) -> tuple[dict[Broker, int | None], list[Attempt]]:
+        """Return a session's port at each of its brokers, and the attempt at each address.
+
+        A client needs only one address that works, so the brokers that may accept it come first.
+        """
+        if not session.connections:
+            only = self._only_broker(session)
+            return ({} if only is None else {only: None}), []
+        attempts = []
+        ports: dict[Broker, int | None] = {}
+        owner = application.owner
+        moves_messages = bool(session.routing_keys) or application.name in self._network.peers.manifest.client_queues
+        needs_messages = session.is_bound or (moves_messages and len(application.sessions) == 1)
+        remotes = [self._remotes.of(owner, entry.address)._replace(party="client") for entry in session.connections]
+        for connection, remote in zip(session.connections, remotes, strict=True):
+            outcomes = judge_client(owner, session.protocol, connection, remote, needs_messages=needs_messages)
+            outcomes = [_with_login_doubt(outcome, session.login_doubt) for outcome in outcomes]
+            outcomes = with_advertised(outcomes, owner, connection, remote, self._remotes)
+            attempts.append([blaming_port(outcome, owner, connection) for outcome in outcomes])
+            if remote.broker is not None and session.protocol in remote.broker.family.client_protocols:
+                # A broker that it reaches on several ports may treat it differently on each.
+                ports[remote.broker] = remote.port if ports.get(remote.broker, remote.port) == remote.port else None
+        tried = [*map(Attempt, session.connections, remotes, attempts)]
+        accepting = {attempt.remote.broker for attempt in tried if attempt.may_work}
+        return dict(sorted(ports.items(), key=lambda item: item[0] not in accepting)), tried
+
+    def _only_broker(self, session: ClientSession) -> Broker | None:
+        """Return the broker behind a hidden address, if only one cluster serves its protocol."""
+        network = self._network
+        serving = [broker for broker in network.brokers.values() if session.protocol in broker.family.client_protocols]
+        names = {network.peers.name(broker.id) for broker in serving if broker.nodes}
+        return next(broker for broker in serving if broker.nodes) if len(names) == 1 else None
+
+    def _conditions(self, application: Application, outcomes: Sequence[ConditionOutcome]) -> Iterator[ClientCondition]:
+        for outcome in outcomes:
+            if outcome.condition in _OF_CONNECTIONS:
+                yield _condition(outcome)
+            if outcome.problem is not None:
+                self._report(application, outcome.problem)
+
+    def _name(self, application: Application, use: ApplicationUse, account: Account) -> ClientName:
+        """Return a name that an application uses, with its declaration and rights.
+
+        Add a problem if the broker lacks the name, or if the user lacks the right to use it.
+        """
+        name = ClientName(use.kind, use.name, location_of(application.owner, use.at), use.direction)
+        if use.name is None or account.refusal is not None:
+            return name
+        name = name._replace(declared_at=account.declared.get(use.kind, {}).get(use.name))
+        if use.kind == "queue" and account.inlet is not None:
+            name = name._replace(inlet=account.inlet(use.name))
+        is_missing = account.is_missing is not None and account.is_missing(use, application.is_observer)
+        if is_missing or (account.lacks_creator is not None and account.lacks_creator(use)):
+            from momlint.readers.checks.client_problems import undeclared_problem
+
+            problem = undeclared_problem(application, name, account)
+            doubt = f"something outside these files declares the {name.kind}"
+            if account.has_all_declarers and not application.is_observer:
+                doubt = self._doubt_about_right(name, account)
+            self.problems.append(graded(problem, doubt))
+        if is_missing:
+            return name._replace(is_missing=True)
+        if account.right is None or application.is_observer:  # Watching a name needs no right to read or write it.
+            return name
+        logins: dict[Direction, Login | None] = {
+            direction: account.right(use, direction) for direction in ("reads", "writes")
+        }
+        name = name._replace(may_read=_is_allowed(logins["reads"]), may_write=_is_allowed(logins["writes"]))
+        if name.standing is Standing.BROKEN:
+            from momlint.readers.checks.client_problems import permission_problem
+
+            problem = permission_problem(application, name, account, logins)
+            self.problems.append(graded(problem, self._doubt_about_right(name, account)))
+        return name
+
+
+def _condition(outcome: ConditionOutcome) -> ClientCondition:
+    condition, standing, reason = outcome.condition, outcome.standing, outcome.reason
+    return ClientCondition(condition, standing, reason, outcome.location, outcome.problem, outcome.unshown)
+
+
+def _unusable(owner: Broker, fault: SettingsFault) -> ConditionOutcome:
+    problem = _settings_problem(owner, fault)
+    return ConditionOutcome(Condition.CONNECT, Standing.BROKEN, fault.why, owner, fault.at, problem)
+
+
+def _settings_problem(owner: Broker, fault: SettingsFault) -> Problem:
+    return graded(Problem("MOM808", fault.at.span, fault.why, fault.advice, file=owner.file_of(fault.at)), fault.doubt)
+
+
+def _with_login_doubt(outcome: ConditionOutcome, doubt: str) -> ConditionOutcome:
+    if outcome.condition is not Condition.LOGIN or outcome.problem is None:
+        return outcome
+    return outcome._replace(problem=doubted(outcome.problem, doubt))
+
+
+def _routing_keys(owner: Broker, session: ClientSession, account: Account) -> tuple[ClientName, ...]:
+    """Return the routing keys of a session, or none unless the bindings of one exchange decide on all of them."""
+    exchanges = {use.name for use in session.uses if use.kind == "exchange"}
+    exchange = exchanges.pop() if len(exchanges) == 1 else None
+    keys = []
+    for use in session.routing_keys:
+        is_routed = account.is_routed(exchange, use.name) if account.is_routed and exchange and use.name else None
+        if is_routed is None:
+            return ()
+        keys.append(ClientName(use.kind, use.name, location_of(owner, use.at), use.direction, is_missing=not is_routed))
+    return tuple(keys)
+
+
+def _is_alternative(other: ClientHop, refused: ClientHop) -> bool:
+    return other.is_reached and other.protocol == refused.protocol and refused.node in ("", other.node)
+
+
+def _worst_rank(outcomes: Sequence[ConditionOutcome]) -> int:
+    return max(_PREFERENCE.index(outcome.standing) for outcome in outcomes)
+
+
+def _required_queue(use: ApplicationUse, hop: ClientHop, account: Account) -> ClientName:
+    may_read = None if account.right is None else _is_allowed(account.right(use, "reads"))
+    return ClientName(use.kind, use.name, hop.location, use.direction, may_read)
+
+
+def _is_allowed(login: Login | None) -> bool | None:
+    if login is None:
+        return None
+    if login.missing:
+        return False
+    return True if login.is_granted else None

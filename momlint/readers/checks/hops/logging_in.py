@@ -1,0 +1,146 @@
+"""Checks `Condition.LOGIN`: compares the credentials of a connection with the users of its listener."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import joined, phrase
+from momlint.findings import Severity
+from momlint.findings.verdict import Condition, Standing
+from momlint.model.network.broker import Broker
+from momlint.model.network.hop_facts import ANY_MECHANISM, Connection, Mismatch, RefusalWording
+from momlint.model.network.locations import At
+from momlint.model.network.outcomes import ConditionOutcome
+from momlint.model.network.users import Credentials, User, UserList
+from momlint.readers.checks.certainty import graded
+from momlint.readers.checks.hops.remote import Remote, mismatch_outcome, refusal
+
+
+class _Answer(NamedTuple):
+    """The result of one login against a user list. `reason` is a clause, or a `Mismatch` for a refusal."""
+
+    standing: Standing
+    reason: str
+    at: At | None = None
+
+
+_PREFERENCE: Final = (Standing.MET, Standing.ASSUMED, Standing.BROKEN)
+
+
+def login_outcome(broker: Broker, connection: Connection, remote: Remote) -> ConditionOutcome:
+    """Check whether the known broker `remote` admits one of the logins of a connection."""
+    if refused := _sasl_refusal(broker, connection, remote):
+        return refused
+    users = _users_of(connection, remote)
+    if users is None:
+        return ConditionOutcome(
+            Condition.LOGIN, Standing.ASSUMED, f"the input does not show who may log in to `{remote.name}`"
+        )
+    answers = [_answer(users, credentials, connection, remote.party) for credentials in connection.logins]
+    standing, reason, at = min(answers, key=lambda answer: _PREFERENCE.index(answer.standing))
+    is_unnamed = connection.mechanism in (None, ANY_MECHANISM)
+    if standing is Standing.MET and is_unnamed and remote.listener and remote.listener.mechanisms:
+        standing, reason = Standing.ASSUMED, f"the input does not show the {remote.party}'s SASL mechanism"
+    elif standing is not Standing.ASSUMED and not remote.is_read:
+        standing, reason = Standing.ASSUMED, remote.unread_reason
+    elif standing is Standing.BROKEN and not users.is_complete:
+        standing, reason = Standing.ASSUMED, f"`{remote.name}` may have logins that the input does not show"
+    elif standing is Standing.BROKEN:
+        refused = mismatch_outcome(
+            broker, connection, remote, condition=Condition.LOGIN, mismatch=Mismatch(reason), cause=at
+        )
+        if (
+            reason == Mismatch.UNKNOWN_USER
+            and refused.problem is not None
+            and refused.problem.severity is Severity.ERROR
+        ):
+            refused = refused._replace(problem=graded(refused.problem, users.doubt))
+        if users.shows_names and refused.problem is not None:
+            return refused._replace(problem=replace(refused.problem, related=()))
+        return refused
+    return ConditionOutcome(Condition.LOGIN, standing, reason, remote.broker, at)
+
+
+def _sasl_refusal(broker: Broker, connection: Connection, remote: Remote) -> ConditionOutcome | None:
+    """Return a refusal if only one end uses SASL, or if the listener lacks the connection's mechanism."""
+    listener, mechanism = remote.listener, connection.mechanism
+    if listener is None or listener.mechanisms is None or mechanism is None or not remote.is_direct:
+        return None
+    offered = joined([f"`{name}`" for name in listener.mechanisms], "or")
+    cause = listener.protocol_at
+    if offered and not mechanism:
+        fault, advice = phrase("sasl-expected", port=listener.port), f"use a SASL protocol, and log in with {offered}"
+    elif mechanism and not offered:
+        fault, advice = (
+            phrase("sasl-unexpected", port=listener.port),
+            "use a listener with SASL, or add SASL to this one",
+        )
+    elif offered and mechanism not in (ANY_MECHANISM, *listener.mechanisms):
+        fault, advice = phrase("mechanism-not-offered", mechanism=mechanism, port=listener.port), f"use {offered}"
+        cause = listener.mechanisms_at
+    elif offered and all(login.is_malformed for login in connection.logins):
+        advice = "write the class of the login module, `required`, the options `username` and `password`, and `;`"
+        wording = RefusalWording(phrase("login-entry-malformed"), advice, is_message=True)
+        return refusal(
+            broker, connection.login_at or connection.at, remote, Condition.LOGIN, wording=wording, cause=None
+        )
+    else:
+        return None
+    at, wording = connection.mechanism_at or connection.at, RefusalWording(fault, advice)
+    return refusal(broker, at, remote, Condition.LOGIN, wording=wording, cause=cause or listener.at)
+
+
+def _users_of(connection: Connection, remote: Remote) -> UserList | None:
+    assert remote.broker is not None
+    if connection.address is None:
+        return remote.broker.users
+    if remote.listener is None or not (remote.is_direct or connection.is_end_to_end):
+        users = remote.broker.users
+        return users if users is not None and users.covers_all_ports else None
+    of_mechanism = (remote.listener.mechanisms or {}).get(connection.mechanism or "")
+    return of_mechanism or remote.listener.users or remote.broker.users
+
+
+def _answer(users: UserList, credentials: Credentials, connection: Connection, party: str) -> _Answer:
+    """Return whether a listener accepts some credentials. The login is assumed if the input does not decide it.
+
+    A user of None is unknown, and an empty user is anonymous. `party` is the noun for the connecting side.
+    """
+    if users.admits_any_user and (users.admits_anonymous or credentials.user):
+        return _Answer(Standing.MET, "the listener checks no password", users.at)
+    if users.admits_nobody and party == "client" and (users.has_unread_users or not credentials.user):
+        return _Answer(Standing.BROKEN, Mismatch.NO_USERS, users.at)
+    if credentials.user is None:
+        return _Answer(Standing.ASSUMED, f"the input does not show the {party}'s user", users.at)
+    if not credentials.user:
+        if users.admits_anonymous is None:
+            return _Answer(Standing.ASSUMED, f"the input does not show whether the {party} needs a user", users.at)
+        if users.admits_anonymous:
+            return _Answer(Standing.MET, "the listener admits anonymous connections", users.at)
+        return _Answer(Standing.BROKEN, Mismatch.ANONYMOUS, users.at)
+    if users.has_unread_users:
+        return _Answer(Standing.ASSUMED, "the input does not show the listener's users", users.at)
+    user = users.users.get(credentials.user)
+    if user is None and users.is_extensible:
+        return _Answer(Standing.ASSUMED, f"the input does not create the {party}'s user", users.at)
+    if user is None:
+        return _Answer(Standing.BROKEN, Mismatch.UNKNOWN_USER, users.at)
+    return _answer_for_user(user, credentials, connection, user.at or users.at)
+
+
+def _answer_for_user(user: User, credentials: Credentials, connection: Connection, at: At | None) -> _Answer:
+    """Return whether an existing user may log in: to this service, from this address and with this password."""
+    if user.services is not None and connection.service not in user.services:
+        return _Answer(Standing.BROKEN, Mismatch.USER_OF_OTHER_SERVICE, at)
+    if user.is_local_only and connection.address is not None and not is_loopback(connection.address.host):
+        return _Answer(Standing.BROKEN, Mismatch.LOCAL_USER, at)
+    if user.password is None or credentials.password is None:
+        return _Answer(Standing.ASSUMED, "the user exists, but the input does not show both passwords", at)
+    matches = user.password.matches(credentials.password)
+    if matches is None:
+        return _Answer(Standing.ASSUMED, "the user exists, but momlint cannot compare its password hash", at)
+    if matches:
+        return _Answer(Standing.MET, "the user exists and the password matches", at)
+    return _Answer(Standing.BROKEN, Mismatch.WRONG_PASSWORD, at)

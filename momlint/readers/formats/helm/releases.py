@@ -1,0 +1,166 @@
+"""A release is a chart with its values. The modules in `momlint.readers.formats.helm.finders` create the records."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
+from momlint.readers.formats.filesystem import exists
+from momlint.readers.formats.helm import is_chart
+from momlint.readers.formats.kubernetes.discovery.go_templates import filled, filled_text
+from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, words_of
+from momlint.source.decoding import Text
+from momlint.source.values import Scalar, Table, join, walk
+
+PASS_VALUES = "pass the release's values with `--values FILE`, or check the output of `helm template`"
+
+
+class SetOption(NamedTuple):
+    """The argument of one of Helm's options ``--set``, ``--set-string``, ``--set-json`` or ``--set-literal``."""
+
+    option: str
+    assignment: Scalar
+
+
+class ValuesPath(NamedTuple):
+    """The path of a values file, from the first of `folders` that has it. An unknown part matches any text."""
+
+    path: Scalar
+    folders: Sequence[str]
+    is_optional: bool = False
+
+
+@dataclass(eq=False)
+class HelmChartRelease:
+    """One installation of the chart that `chart` names. An unknown part of any string is ``${NAME}``.
+
+    `values` are YAML texts and mappings in rising precedence, and `settings` override them. `gaps` are the parts that
+    momlint could not apply. An empty `name` or `namespace` is unknown. `words` are the words of its paths and
+    names that distinguish it from its alternatives.
+    """
+
+    chart: Scalar
+    name: str = ""
+    namespace: str = ""
+    values: list[Scalar | Table | ValuesPath] = field(default_factory=list)
+    settings: list[SetOption] = field(default_factory=list)
+    gaps: list[Problem] = field(default_factory=list)
+    words: frozenset[str] = frozenset()
+    environment: frozenset[str] = frozenset()
+    #: The URL of the chart's repository, and its version, if a helmfile or a command states them.
+    origin: str = ""
+    version: str = ""
+    #: Whether `chart` is a name in a chart repository, as opposed to a path.
+    is_packaged: bool = False
+    #: Whether a GitOps object or a helmfile declares the release, as opposed to a command or a values file alone.
+    is_declared: bool = False
+    #: Whether a gap is a source of values whose text is not in the repository.
+    has_hidden_values: bool = False
+    #: Whether ``--values`` describes it.
+    is_given: bool = False
+    #: The Kubernetes version and the comma-separated APIs that a command states.
+    kube_version: str = ""
+    api_versions: str = ""
+
+    @property
+    def is_defaults(self) -> bool:
+        """Return whether it is only the chart itself, which no file installs."""
+        return is_chart(self.file) and not self.values
+
+    @property
+    def file(self) -> str:
+        """Return the file that defines the release."""
+        return self.chart.source.file
+
+    def strings(self) -> Iterator[tuple[str, Scalar]]:
+        """Yield each YAML text, and each value and assignment with its dotted path."""
+        for layer in self.values:
+            if isinstance(layer, Scalar):
+                yield "", layer
+            elif isinstance(layer, Table):
+                yield from ((".".join(path), value) for path, value in walk(layer))
+        for _, assignment in self.settings:
+            yield assignment.value.partition("=")[0], assignment
+
+    @property
+    def texts(self) -> dict[str, Text]:
+        """Return the files of the release, in falling precedence."""
+        places = reversed([self.chart, *(value for _, value in self.strings())])
+        return {place.source.file: place.source.text for place in places}
+
+    def hide(self, at: Scalar, message: str) -> None:
+        """Record a source of values that momlint cannot read."""
+        self.gaps.append(at.problem(message, PASS_VALUES))
+        self.has_hidden_values = True
+
+    def set(self, option: str, name: Scalar, value: Scalar | None) -> None:
+        """Add a setting whose value is one string, although it may have commas."""
+        text = value.value if value else ""
+        is_list = text.startswith("{") and text.endswith("}")
+        escaped = text if is_list or option == "set-literal" else re.sub(r"(?<!\\),", r"\\,", text)
+        self.settings.append(SetOption(option, (value or name).with_value(f"{name.value}={escaped}")))
+
+    def set_file(self, name: Scalar, path: ValuesPath, repository: ManifestRepository) -> None:
+        """Add a setting whose value is the content of a file."""
+        if file := _file_of(path, repository):
+            self.set("set-literal", name, repository.source(file).whole())
+        else:
+            self.hide(path.path, phrase("release-file-missing"))
+
+
+def with_files(release: HelmChartRelease, repository: ManifestRepository) -> Iterator[HelmChartRelease]:
+    """Read the values files. A path with an unknown part gives one release for each file that it matches."""
+    for layer in release.values:
+        if isinstance(layer, ValuesPath) and layer.path.unset and (matches := _matches(layer, repository)):
+            for variables in matches:
+                yield from with_files(_filled(release, variables), repository)
+            return
+    result = replace(release, values=[], gaps=[*release.gaps])
+    for layer in release.values:
+        if not isinstance(layer, ValuesPath):
+            result.values.append(layer)
+        elif file := _file_of(layer, repository):
+            result.values.append(repository.source(file).whole())
+            result.words |= words_of(os.path.splitext(layer.path.value)[0])
+        elif not layer.is_optional or layer.path.path() is None:
+            result.hide(layer.path, phrase("release-file-missing"))
+    yield result
+
+
+def _file_of(values: ValuesPath, repository: ManifestRepository) -> str | None:
+    files = (values.path.path(folder) for folder in values.folders)
+    return next((file for file in files if file and exists(repository.access, file)), None)
+
+
+def _matches(values: ValuesPath, repository: ManifestRepository) -> list[dict[str, str]]:
+    """Return the values of the variables with which a path names a file. Its name must have a literal part."""
+    if not re.search(r"[^\W_]|/", re.sub(r"\$\{\w+\}|\.ya?ml$", "", values.path.value)):
+        return []
+    for folder in values.folders:
+        parts = re.split(r"\$\{(\w+)\}", join(folder, values.path.value))
+        pattern = re.compile("([^/$]+)".join(map(re.escape, parts[::2]))) if len(parts) < 8 else None
+        found = filter(None, map(pattern.fullmatch, repository.files)) if pattern else ()
+        if matches := [dict(zip(parts[1::2], match.groups(), strict=True)) for match in found]:
+            return matches
+    return []
+
+
+def _filled(release: HelmChartRelease, variables: Mapping[str, str]) -> HelmChartRelease:
+    def layer_of(layer: Scalar | Table | ValuesPath) -> Scalar | Table | ValuesPath:
+        if isinstance(layer, ValuesPath):
+            return layer._replace(path=filled_text(layer.path, variables))
+        return filled(layer, variables) if isinstance(layer, Table) else layer
+
+    return replace(
+        release,
+        chart=filled_text(release.chart, variables),
+        name=filled_text(release.chart.with_value(release.name), variables).value,
+        namespace=filled_text(release.chart.with_value(release.namespace), variables).value,
+        values=[*map(layer_of, release.values)],
+        settings=[SetOption(option, filled_text(text, variables)) for option, text in release.settings],
+    )

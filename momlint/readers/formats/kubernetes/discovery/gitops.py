@@ -1,0 +1,105 @@
+"""Finds the objects of Flux and Argo CD, and the keys in them that momlint does not apply."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import islice
+from typing import NamedTuple
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
+from momlint.readers.formats.allow_lists import allow_lists
+from momlint.readers.formats.kubernetes.discovery.go_templates import directive_in, filled
+from momlint.readers.formats.kubernetes.discovery.repository import (
+    ManifestRepository,
+    environment_of,
+    text_of,
+    words_of,
+)
+from momlint.readers.formats.kubernetes.model.mappings import section
+from momlint.readers.formats.kubernetes.model.objects import tables
+from momlint.source.values import Invalid, Table, walk
+
+MAX_APPLICATIONS = 64
+
+
+class ArgoApplication(NamedTuple):
+    """One source of an Argo CD Application. `body` is the whole object. `words` distinguish it from alternatives."""
+
+    body: Table
+    source: Table
+    words: frozenset[str]
+    gaps: list[Problem]
+
+    @property
+    def namespace(self) -> str:
+        """Return the namespace of the objects that state none, or an empty string if it is unknown."""
+        return known(text_of(self.body, "spec.destination.namespace"))
+
+    @property
+    def environment(self) -> frozenset[str]:
+        """Return the words that name the application's environment."""
+        return environment_of(self.words)
+
+
+def known(name: str) -> str:
+    """Return a name, or an empty string if it depends on a variable."""
+    return "" if "${" in name else name
+
+
+def unlisted(table: Table, format_name: str, part: str, command: str) -> list[Problem]:
+    """Return a gap for each key that has a value and is neither modelled nor harmless. `command` shows its effect."""
+    keys = allow_lists(format_name)[part].gaps(key for key in table if table[key])
+    return [table.at[key].problem(phrase("deployment-key", key=key), save_output(command)) for key in keys]
+
+
+def save_output(command: str) -> str:
+    """Return the advice for a setting that only the real tool can apply."""
+    return f"save the output of `{command}` with this setting where momlint can check it, then exclude this file"
+
+
+def flux_objects(repository: ManifestRepository, kind: str, group: str) -> Iterator[Table]:
+    """Yield the objects of one kind, and the patches that have the form of such an object."""
+    for file in repository.having(kind.encode(), group.encode()):
+        for body in repository.documents(file, is_template="/templates/" in f"/{file}"):
+            if text_of(body, "kind") == kind and text_of(body, "apiVersion").startswith(group):
+                yield body
+
+
+def applications(repository: ManifestRepository) -> Iterator[ArgoApplication]:
+    """Yield the sources of all Applications and ApplicationSets."""
+    for file in repository.having(b"argoproj.io/", b"Application"):
+        is_template = "/templates/" in f"/{file}" or b"ApplicationSet" in repository.files[file]
+        for body in repository.documents(file, is_template=is_template):
+            try:
+                if text_of(body, "apiVersion").startswith("argoproj.io/"):
+                    yield from argo_sources(body, repository.words(file), is_template)
+            except Invalid as error:
+                repository.errors.setdefault(file, error)
+
+
+def argo_sources(body: Table, words: frozenset[str], is_template: bool) -> Iterator[ArgoApplication]:
+    """Yield the sources of an Application or an ApplicationSet. May raise `Invalid`."""
+    kind = text_of(body, "kind")
+    gaps = unlisted(body.table("spec"), "argo", "set", "argocd app manifests") if kind == "ApplicationSet" else []
+    for application in {"Application": [body], "ApplicationSet": _generated(body)}.get(kind, ()):
+        spec = application.table("spec")
+        cluster = known(text_of(spec, "destination.name"))
+        for source in tables(spec, "sources") or tables(spec, "source"):
+            source_gaps = [*gaps, *unlisted(spec, "argo", "spec", "argocd app manifests")]
+            source_gaps += unlisted(source, "argo", "source", "argocd app manifests")
+            if is_template and (directive := directive_in(source)):
+                source_gaps.append(directive.problem(phrase("template-directive"), save_output("argocd app manifests")))
+            yield ArgoApplication(application, source, words | words_of(cluster), source_gaps)
+
+
+def _generated(body: Table) -> Iterator[Table]:
+    """Yield an Application for each element of a list generator. The parameters of other generators stay unknown."""
+    template = section(body, "spec.template")
+    for generator in tables(body.table("spec"), "generators") or [Table()]:
+        elements = tables(generator.table("list"), "elements")
+        if not elements or len(elements) > MAX_APPLICATIONS:
+            yield template
+        for element in islice(elements, MAX_APPLICATIONS):
+            yield filled(template, {re.sub(r"\W", "_", "_".join(path)): value.value for path, value in walk(element)})

@@ -1,0 +1,149 @@
+"""Loads a kustomization and every file that it refers to, and finds what ``kustomize`` must not be given."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+
+from momlint.base.access import Access
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
+from momlint.readers.formats.allow_lists import allow_lists
+from momlint.readers.formats.filesystem import exists, open_source
+from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
+from momlint.readers.formats.kubernetes.charts.sources import ChartSource
+from momlint.source.value_parsing import parse
+from momlint.source.values import Invalid, Scalar, Table, join, walk
+
+MAX_DEPTH = 32
+GENERATORS = {"configMapGenerator": "ConfigMap", "secretGenerator": "Secret"}
+_BASES = ("resources", "bases", "components")
+_FILE_LISTS = (*_BASES, "crds", "configurations", "patchesStrategicMerge", "patches", "transformers")
+#: The fields that add objects and change no others. They run programs or download charts, so momlint skips them.
+ADDING = ("generators", "helmCharts", "helmGlobals", "helmChartInflationGenerator")
+_WITH_PATH = ("patches", "patchesJson6902", "replacements", "openapi")
+#: The built-in transformers that load no file.
+_TRANSFORMER = r"builtin/(?:Label|Annotations|Namespace|Prefix|Suffix|PrefixSuffix|ImageTag|ReplicaCount)Transformer"
+_REMOTE = r"(?i)\s*(?:https?:|\w+://|git::|[\w.-]+@[\w.-]+:|(?:github|gitlab)\.com[/:]|bitbucket\.org/)"
+_SAVE = "save the output of `kustomize build` where momlint can check it, then exclude this folder"
+
+
+class KustomizationTree:
+    """The files of a kustomization, an overlay before its bases.
+
+    `documents` holds the parsed kustomizations and transformers. `targets` maps each path in them to its file.
+    `missing` reports the paths that were not read, and `problems` reports malformed files and plugins.
+    `skipped` reports the fields of `ADDING`.
+    """
+
+    def __init__(self, file: str, access: Access, products: Products) -> None:
+        self.file, self.access, self.products = file, access, products
+        self.files = {file: access.read(file)}
+        self.documents: dict[str, list[Table]] = {}
+        self.targets: dict[Scalar, str] = {}
+        self.missing: dict[Scalar, Problem] = {}
+        self.problems: list[Problem] = []
+        self.skipped: list[Problem] = []
+        #: The kustomizations that install a chart with an adapter, and their values files.
+        self.chart_files: set[str] = set()
+        self._root = access.widest_root_for(file)
+        self._load(file, (file,))
+
+    def relative(self, file: str) -> str:
+        """Return the path of a file from the root."""
+        return os.path.relpath(file, self._root)
+
+    def _load(self, file: str, parents: tuple[str, ...]) -> None:
+        """Parse a kustomization, read the files that it refers to, and load its bases and transformers.
+
+        `parents` is the chain of kustomizations that leads here. A cycle or too long a chain is a problem.
+        """
+        try:
+            (body,) = self.documents[file] = parse(open_source(file, self.access), unique_keys=False)[:1] or [Table()]
+            for key in allow_lists("kustomize")["rendered"].gaps(key for key in body if body[key]):
+                if key == "helmCharts" and len(derived_entries(body, self.products)) == len(body.entries(key)):
+                    continue
+                problems = self.skipped if key in ADDING else self.problems
+                problems.append(body.at[key].problem(phrase("kustomize-key", key=key), _SAVE))
+            for _, entry in derived_entries(body, self.products):
+                self.chart_files.add(file)
+                paths = (*entry.scalars("valuesFile"), *entry.scalars("additionalValuesFiles"))
+                self.chart_files.update(filter(None, map(self._open, paths)))
+            if isinstance(body.get("resources"), list):
+                installer = re.compile(self.products.kubernetes.installers)
+                body["resources"] = [path for path in body.scalars("resources") if not installer.fullmatch(path.value)]
+            for field, path in sorted(_paths(body), key=lambda entry: entry[0] in _BASES):
+                target = self._open(path)
+                if target is None:
+                    continue
+                if field == "transformers":
+                    self._load_transformers(path, target)
+                elif os.path.basename(target) in KUSTOMIZATIONS:
+                    if target in parents or len(parents) >= MAX_DEPTH:
+                        raise Invalid(path, phrase("bases-limit", limit=MAX_DEPTH))
+                    if target not in self.documents:
+                        self._load(target, (*parents, target))
+        except Invalid as error:
+            self.problems.append(error.problem)
+
+    def _load_transformers(self, path: Scalar, file: str) -> None:
+        documents = parse(open_source(file, self.access))
+        kinds = (f"{document.string('apiVersion')}/{document.string('kind')}" for document in documents)
+        if os.path.basename(file) not in KUSTOMIZATIONS and all(re.fullmatch(_TRANSFORMER, kind) for kind in kinds):
+            self.documents[file] = documents
+        else:
+            self.problems.append(path.problem(phrase("kustomize-transformer"), _SAVE))
+
+    def _open(self, path: Scalar) -> str | None:
+        """Read the file that a path refers to, and return its name. A folder stands for its kustomization.
+
+        If the path is remote, outside the root or unreadable, add it to `missing` and return None.
+        """
+        file = path.path()
+        help_ = "copy it into the repository"
+        if re.match(_REMOTE, path.value):
+            why = phrase("no-downloads")
+        elif file is None or join(self.relative(path.source.folder), path.value).split("/")[0] == os.pardir:
+            why, help_ = phrase("outside-root"), "check a parent folder, or allow one with `--root`"
+        else:
+            names = [join(file, name) for name in KUSTOMIZATIONS] if os.path.isdir(file) else [file]
+            file = next((name for name in names if exists(self.access, name)), names[0])
+            try:
+                self.files[file] = self.access.read(file)
+            except OSError as error:
+                why = phrase("does-not-exist") if isinstance(error, FileNotFoundError) else error.strerror or str(error)
+            else:
+                self.targets[path] = file
+                return file
+        self.missing[path] = path.problem(phrase("kustomization-not-read", why=why), help_)
+        return None
+
+
+def derived_entries(body: Table, products: Products) -> list[tuple[ChartSource, Table]]:
+    """Return the entries of ``helmCharts`` whose chart has an adapter."""
+    entries = []
+    for entry in body.entries("helmCharts"):
+        if isinstance(entry, Table) and (name := entry.scalar("name")):
+            source = ChartSource(name, entry.string("repo"), entry.string("version"))
+            if source.adapter(products):
+                entries.append((source, entry))
+    return entries
+
+
+def file_of(entry: Scalar) -> Scalar:
+    """Return the path in a generator's ``[KEY=]PATH`` entry."""
+    return entry.with_value(entry.value.split("=", 1)[-1])
+
+
+def _paths(body: Table) -> Iterator[tuple[str, Scalar]]:
+    """Yield each path with its top-level field. Like Kustomize, ignore the case of nested keys."""
+    for (field, *rest), value in walk(body):
+        key = ".".join(rest).casefold()
+        is_inline = field.startswith("patches") and "\n" in value.value and not re.match(_REMOTE, value.value)
+        if field in GENERATORS and key in ("files", "envs", "env"):
+            yield field, file_of(value) if key == "files" else value
+        # Some fields list paths directly, and some have entries with a `path` key. An inline patch is not a path.
+        elif (field in _FILE_LISTS and not key and not is_inline) or (field in _WITH_PATH and key == "path"):
+            yield field, value

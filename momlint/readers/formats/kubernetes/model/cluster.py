@@ -1,0 +1,207 @@
+"""A set of Kubernetes objects that are applied together, and the pods that they start."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+from momlint.base.access import Access
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
+from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.kubernetes.model.external_secrets import TemplatedSecret, templated_secret
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
+from momlint.readers.formats.kubernetes.model.pod_sets import PodSet
+from momlint.readers.formats.model import Project
+from momlint.readers.formats.storage import Volume
+from momlint.source.generated import TextBuilder
+from momlint.source.values import Invalid, Scalar, Table
+
+
+@dataclass(eq=False)
+class Pod:
+    """One container of a workload or custom resource. It becomes a `Service` after all operators have run.
+
+    `container` and `spec` are a container and a pod spec in Kubernetes' own schema. They supply the image, command,
+    ``env``, ``envFrom``, ports and volumes. `files` (by absolute path), `environment` and `command` take precedence.
+
+    `services` names the Services that an operator creates for the pod. `hostname` and `subdomain` give the DNS name
+    ``HOSTNAME.SUBDOMAIN``. The user's own Services select the pod by its `labels`. `hosts` are further names inside
+    the namespace, such as those of other replicas that this pod stands for. `main` is the first container of
+    the same pod. An `unmanaged` pod is started outside the repository.
+    """
+
+    owner: KubernetesObject
+    name: str
+    product: str = ""
+    image: str = ""
+    files: dict[str, Scalar | TextBuilder] = field(default_factory=dict)
+    environment: dict[str, Scalar] = field(default_factory=dict)
+    command: list[Scalar] = field(default_factory=list)
+    requests: list[ApiRequest] = field(default_factory=list)
+    labels: dict[str, str] = field(default_factory=dict)
+    services: Sequence[str] = ()
+    hostname: str = ""
+    subdomain: str = ""
+    hosts: Sequence[str] = ()
+    container: Table = field(default_factory=Table)
+    spec: Table = field(default_factory=Table)
+    problems: list[Problem] = field(default_factory=list)
+    annotations: dict[str, str] = field(default_factory=dict)
+    main: Pod | None = None
+    unmanaged: bool = False
+    #: The number of replicas that the pod stands for, or None if it is unknown.
+    replicas: int | None = 1
+    #: By the name of one of its `services`, the container port behind each port, if all are known.
+    service_ports: dict[str, dict[int, int]] = field(default_factory=dict)
+    #: Whether momlint derives the NetworkPolicies that its chart creates.
+    has_derived_policies: bool = False
+    #: The hosts of the Routes and Ingresses that an operator creates for the pod.
+    routes: Sequence[str] = ()
+    #: The outer host names and IP addresses of the Services that an operator creates for the pod.
+    addresses: Sequence[str] = ()
+    #: The path of the main config file, if no image or command selects it.
+    config: str = ""
+    #: What the operator has read from its resources. See `Container.declared`.
+    declared: object = None
+    #: The volumes that an operator or a chart mounts besides those in `container`, or None if they are unknown.
+    volumes: Sequence[Volume] | None = None
+    #: The names of the StatefulSet pods that it stands for. They are stable host names.
+    replica_names: Sequence[str] = ()
+    #: As in `Service`.
+    replica_of: str = ""
+    is_application: bool = False
+    #: Describes the pods that an operator or a chart starts for `owner`. Without it, their placement is unknown.
+    pod_sets: Callable[[], Sequence[PodSet]] | None = None
+
+    def downward(self, path: str) -> str | None:
+        """Return a field of the downward API, or None if it is known only at run time."""
+        if path == "metadata.namespace":
+            return self.owner.namespace
+        if self.is_application and self.replicas != 1 and re.search(r"metadata\.name|/pod-(?:name|index)", path):
+            return None  # The replicas that it stands for have different values.
+        if path == "metadata.name":
+            # The name of a Deployment's pod has a random suffix. Only its uniqueness matters.
+            return self.hostname or (self.main or self).name
+        match = re.fullmatch(r"metadata\.(labels|annotations)\['(.*)'\]", path)
+        if match is None:
+            return None
+        values = self.labels if match[1] == "labels" else self.annotations
+        return values.get(match[2])
+
+
+class KubernetesCluster:
+    """Looks up objects. Operators append to `pods`, and to the setups and problems of `project`."""
+
+    def __init__(
+        self,
+        resources: Sequence[KubernetesObject],
+        project: Project,
+        access: Access,
+        variables: Mapping[str, str],
+        products: Products,
+    ) -> None:
+        self.resources = resources
+        self.project = project
+        self.access = access
+        self.variables = variables
+        self.products = products
+        self.pods: list[Pod] = []
+        #: The problem of each object that `reading` has found malformed.
+        self.errors: dict[KubernetesObject, Problem] = {}
+        #: The ConfigMaps and Secrets that an operator has looked up.
+        self.used: set[KubernetesObject] = set()
+        self._named: dict[tuple[str, str], dict[str, KubernetesObject]] = defaultdict(dict)
+        self._open = {resource.namespace for resource in resources if not resource.has_namespace}
+        for resource in resources:
+            self._named[resource.kind, resource.name.value][resource.namespace] = resource
+        #: The template of each value that an ExternalSecret writes.
+        self.templates: dict[Scalar, Scalar] = {}
+        self._add_templated_secrets()
+
+    def _add_templated_secrets(self) -> None:
+        """Make the Secrets of ExternalSecrets available. One with several writers stays unknown."""
+        writers = defaultdict(list)
+        for resource in self.resources:
+            if name := templated_secret(resource):
+                writers[name, resource.namespace].append(resource)
+        stores = []
+        for resource, *others in writers.values():
+            if not others and resource.is_exact and not resource.has_unapplied_patch:
+                # The operator writes no Secret for a malformed object. Its users report the missing values.
+                with suppress(Invalid):
+                    secret = TemplatedSecret(resource, self.find, self.variables)
+                    stores.append(secret.store)
+                    self.templates |= secret.templates
+        for name, namespace in writers:
+            self._named["Secret", name].pop(namespace, None)
+        for store in stores:
+            self._named["Secret", store.name.value][store.namespace] = store
+
+    def of_kind(self, *kinds: str, group: str = "") -> list[KubernetesObject]:
+        """Return the objects that have one of `kinds` and whose ``apiVersion`` contains `group`."""
+        return [resource for resource in self.resources if resource.kind in kinds and group in resource.api_version]
+
+    @cached_property
+    def services(self) -> list[KubernetesObject]:
+        """Return the Services."""
+        return self.of_kind("Service")
+
+    @cached_property
+    def linked(self) -> Mapping[str, list[KubernetesObject]]:
+        """Return the Services by the prefix of their variables."""
+        services = defaultdict(list)
+        for service in self.services:
+            services[variable_name(service.name.value)].append(service)
+        return services
+
+    def find(self, kind: str, name: str, namespace: str) -> KubernetesObject | None:
+        """Return an object, or None if the repository does not define it."""
+        named = self._named.get((kind, name), {})
+        if namespace in named:
+            return named[namespace]
+        # An object without a namespace is applied to the namespace of the objects that it works with.
+        candidates = [resource for resource in named.values() if not resource.has_namespace or namespace in self._open]
+        return candidates[0] if len(candidates) == 1 else None
+
+    def data(self, kind: str, name: str, namespace: str) -> Mapping[str, Scalar] | None:
+        """Return the decoded values of a ``ConfigMap`` or ``Secret``, or None unless the repository has them all."""
+        resource = self.find(kind, name, namespace)
+        if resource is None or resource.has_other_keys:
+            return None
+        self.used.add(resource)
+        return resource.data
+
+    def value(self, kind: str, name: str, namespace: str, key: str) -> Scalar | None:
+        """Return one decoded value of a ``ConfigMap`` or ``Secret``, or None if it is unknown."""
+        resource = self.find(kind, name, namespace)
+        if resource is None:
+            return None
+        self.used.add(resource)
+        return resource.data.get(key)
+
+    @contextmanager
+    def reading(self, resource: KubernetesObject) -> Iterator[None]:
+        """Report `Invalid` as a problem of one object, so that the other objects are still read."""
+        try:
+            yield
+        except Invalid as error:
+            problem = replace(error.problem, message=phrase("resource-not-read", kind=resource.kind, why=error))
+            self.errors[resource] = problem
+            if problem not in self.project.problems:
+                self.project.problems.append(problem)
+
+
+def variable_name(name: str) -> str:
+    """Write a Service's name as Kubernetes does in a variable."""
+    return name.upper().replace("-", "_")
+
+
+def dns_names(name: str, namespace: str) -> frozenset[str]:
+    """Return the names of a Service, or of ``POD.SERVICE``, that work in every namespace."""
+    return frozenset(f"{name}.{namespace}{suffix}".lower() for suffix in ("", ".svc", ".svc.cluster.local"))

@@ -1,0 +1,248 @@
+"""Parses a manifest into objects. Each document is parsed on its own, so a malformed one does not hide the others."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import PurePath
+from typing import NamedTuple
+
+from momlint.base.access import Access
+from momlint.base.hosts import DEFAULT_NAMESPACE
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
+from momlint.readers.formats.filesystem import exists
+from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.kubernetes import (
+    BUILT_IN,
+    WORKLOADS,
+    document_ranges,
+    known_kind,
+    operator_of,
+    passive_kinds,
+)
+from momlint.readers.formats.kubernetes.discovery.unread_workloads import document_at, in_malformed, invalid
+from momlint.readers.formats.kubernetes.model.mappings import build, merged
+from momlint.readers.formats.kubernetes.model.objects import (
+    ExpansionBudget,
+    ExposedAddress,
+    KubernetesObject,
+    any_of,
+    substituted,
+    tables,
+)
+from momlint.readers.formats.kubernetes.model.workloads import pod_labels, selector
+from momlint.readers.formats.kubernetes.parsing import app_template
+from momlint.readers.formats.kubernetes.parsing.relevance import (
+    RELEASES,
+    has_broker_resource,
+    is_relevant,
+    may_link,
+    mentions_broker,
+    with_unknown_stores,
+)
+from momlint.readers.formats.model import UnreadWorkload
+from momlint.source.gaps import Effect, with_effect
+from momlint.source.json_values import parse_json
+from momlint.source.template_variables import unknown_names
+from momlint.source.value_parsing import MAX_VALUES, parse
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, rewritten
+
+_VARIABLE = r"\$\{(\w+)\}|\$\{\{(\w+)\}\}"
+#: The fields in which ``--var`` replaces ``${NAME}``, as ``envsubst`` would. The product readers fill in configs.
+_FILLED = (
+    "name",
+    "secretName",
+    "serviceName",
+    "namespace",
+    "replicas",
+    "size",
+    "image",
+    "externalName",
+    "host",
+    "value",
+)
+
+
+class SuppliedValues(NamedTuple):
+    """The values of a deployment command."""
+
+    replaced: Mapping[str, str] = {}
+    parameters: Mapping[str, str] = {}
+
+
+_NOTHING = SuppliedValues()
+
+
+@dataclass(eq=False)
+class Manifest:
+    """The objects of one file. `relevant` are those that concern brokers, and `problems` are malformed ones."""
+
+    source: PackagingFile
+    resources: list[KubernetesObject] = field(default_factory=list)
+    relevant: set[KubernetesObject] = field(default_factory=set)
+    problems: list[Problem] = field(default_factory=list)
+    #: Whether a malformed document concerns a broker.
+    is_broken: bool = False
+    #: The brokers and clients in its malformed documents.
+    unread: list[UnreadWorkload] = field(default_factory=list)
+    #: The files whose commands deploy the manifest, and what they expose.
+    suppliers: list[PackagingFile] = field(default_factory=list)
+    exposures: list[ExposedAddress] = field(default_factory=list)
+    #: Whether one of the relevant objects can define links. Otherwise they only describe stores.
+    has_links: bool = False
+
+    @property
+    def file(self) -> str:
+        """Return the file's name."""
+        return self.source.file
+
+    def without_stores(self, products: Products) -> Manifest:
+        """Return a copy of a manifest without links. Its objects start nothing, but others may still refer to them."""
+        resources = [
+            replace(resource, operator=None, is_exact=False) if resource in self.relevant else resource
+            for resource in self.resources
+            if resource not in self.relevant or resource.kind in passive_kinds(products)
+        ]
+        return replace(self, resources=resources, relevant=set())
+
+    def with_unknown_stores(self, products: Products) -> Manifest:
+        """Return a copy in which the objects that only describe stores have unknown values."""
+        changed = {resource: with_unknown_stores(resource, products) for resource in self.relevant}
+        resources = [changed.get(resource, resource) for resource in self.resources]
+        return replace(self, resources=resources, relevant={*changed.values()})
+
+
+def read_manifest(
+    source: PackagingFile, variables: Mapping[str, str], products: Products, supplied: SuppliedValues = _NOTHING
+) -> Manifest:
+    """Return the objects that have a reader. `variables` override the parameters of OpenShift templates."""
+    manifest = Manifest(source)
+    text = source.text.text
+    ranges = document_ranges(text)
+    for start, end in ranges:
+        document = text[start:end]
+        kind = re.search(known_kind(products), document)
+        if kind is None or re.search(r"(?m)^kind: CustomResourceDefinition", document):
+            continue
+        # Each document gets its share of the file's limit on alias expansion.
+        limit = min(MAX_VALUES, len(document) + MAX_VALUES // len(ranges))
+        try:
+            for body in _parse(source, start, end, limit):
+                for resource in _resources(
+                    _replaced(body, supplied.replaced), variables, supplied, ExpansionBudget(), products
+                ):
+                    _add(manifest, resource, products)
+        except Invalid as error:
+            is_broker = kind[1] in (*BUILT_IN, *RELEASES) and mentions_broker(document, products)
+            is_broker = is_broker or has_broker_resource(document, products)
+            # A template may be valid once it is rendered, so it is reported only if it can hide a link.
+            is_templated = unknown_names(document) or "{%" in document
+            if not is_templated:
+                is_broker = is_broker or has_broker_resource(document, products, has_links=False)
+            manifest.is_broken |= is_broker
+            cause = invalid(error, has_gap=is_broker)
+            manifest.unread += in_malformed(document_at(source, start, document), cause, products)
+            problem = replace(error.problem, message=phrase("resource-not-read", kind=kind[1], why=error))
+            if is_broker:
+                manifest.problems.append(with_effect(problem, Effect.ROUTE | Effect.BROKER))
+            elif kind[1] == "Service":
+                manifest.problems.append(problem)
+    return manifest
+
+
+def _parse(source: PackagingFile, start: int, end: int, limit: int) -> list[Table]:
+    if source.file.lower().endswith(".json"):
+        body = parse_json(source.whole())
+        return [body] if isinstance(body, Table) else []
+    return parse(source, start, end, unique_keys=False, max_values=limit)
+
+
+def _add(manifest: Manifest, resource: KubernetesObject, products: Products) -> None:
+    """Add an object. Raise `Invalid` if one of the fields that join objects is malformed."""
+    if resource.kind in WORKLOADS:
+        pod_labels(resource)
+    elif resource.kind == "Service":
+        selector(resource)
+    if is_relevant(resource, products):
+        manifest.relevant.add(resource)
+        manifest.has_links = manifest.has_links or may_link(resource, products)
+    manifest.resources.append(resource)
+
+
+def _replaced(body: Table, values: Mapping[str, str]) -> Table:
+    if not values:
+        return body
+    pattern, budget = any_of(values), ExpansionBudget()
+    return rewritten(body, lambda _, text: budget.spend(substituted(text, pattern, lambda match: values[match[0]])))
+
+
+def _resources(
+    body: Table, variables: Mapping[str, str], supplied: SuppliedValues, budget: ExpansionBudget, products: Products
+) -> Iterator[KubernetesObject]:
+    """Yield the objects of a document whose kinds momlint reads. Raise `Invalid` if an object has no name.
+
+    A list or an OpenShift template gives the objects that it contains.
+    """
+    kind, version = body.string("kind"), body.string("apiVersion")
+    operator = operator_of(kind, version, products)
+    if kind.endswith("List") or kind == "Template":
+        items = _instantiate(body, variables, supplied, budget) if kind == "Template" else tables(body, "items")
+        for item in items:
+            if "kind" not in item and kind not in ("List", "Template"):  # A typed list states them for its items.
+                at = next(iter(item.at.values()), body.at["kind"])
+                item = merged(build(at, kind=kind.removesuffix("List"), apiVersion=version), item)  # noqa: PLW2901
+            yield from _resources(item, variables, supplied, budget, products)
+    elif kind in passive_kinds(products) or operator:
+        body = with_variables(body, variables, budget)
+        metadata = body.table("metadata")
+        name = metadata.scalar("name") or metadata.scalar("generateName")
+        if name is None:
+            raise Invalid(body.at["kind"], phrase("no-metadata-name"))
+        namespace = metadata.string("namespace")
+        resource = KubernetesObject(
+            kind,
+            api_version=version,
+            name=name,
+            namespace=namespace or DEFAULT_NAMESPACE,
+            body=body,
+            has_namespace=bool(namespace),
+            operator=operator,
+        )
+        yield from app_template.expanded([resource], products)
+
+
+def with_variables(body: Table, variables: Mapping[str, str], budget: ExpansionBudget) -> Table:
+    """Return an object with the values of ``--var`` in the fields that take them."""
+    if not variables:
+        return body
+    return rewritten(body, lambda key, text: _filled(text, variables, budget) if key in _FILLED else text)
+
+
+def _instantiate(
+    template: Table, variables: Mapping[str, str], supplied: SuppliedValues, budget: ExpansionBudget
+) -> list[Table]:
+    """Return the objects of an OpenShift template. A parameter without a value stays unknown."""
+    values = {}
+    for parameter in tables(template, "parameters"):
+        name, default = parameter.string("name"), parameter.scalar("value")
+        value = default.value if default else f"${{{name}}}"
+        values[name] = variables.get(name, supplied.parameters.get(name, value))
+
+    return [rewritten(body, lambda _, text: _filled(text, values, budget)) for body in tables(template, "objects")]
+
+
+def _filled(text: Scalar, values: Mapping[str, str], budget: ExpansionBudget) -> Scalar:
+    return budget.spend(substituted(text, _VARIABLE, lambda match: values.get(match[1] or match[2], match[0])))
+
+
+def is_template(manifest: Manifest, access: Access) -> bool:
+    """Return whether a file is in the templates folder of a Helm chart, or uses the objects of one."""
+    folders = PurePath(os.path.abspath(manifest.file)).parents
+    is_release = any(resource.generated_from for resource in manifest.resources)
+    is_release = is_release or any(resource.kind in RELEASES for resource in manifest.relevant)
+    if not is_release and re.search(r"\{\{.{0,200}?(?:\.Values|\.Release|include \")", manifest.source.text.text):
+        return True
+    return any(folder.name == "templates" and exists(access, str(folder.parent / "Chart.yaml")) for folder in folders)

@@ -1,0 +1,201 @@
+"""Runs a renderer on a private copy of its input, with limits and without the user's environment."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Hashable, Mapping, Sequence
+from functools import cached_property
+from pathlib import Path
+from typing import NamedTuple
+
+from momlint.base.clock import with_timer_paused
+from momlint.base.installed import find_program, identity_of, path_folders, shim_text
+from momlint.base.lifeline import guarded_process
+from momlint.base.phrasing import phrase
+from momlint.base.process_limit import POLL_SECONDS, ProcessLimit
+from momlint.base.read_cache import once_per_run
+from momlint.base.recording import note_unrepeatable, paused
+from momlint.base.signals import raising_on_termination
+from momlint.readers.formats.kubernetes.rendering.errors import reason
+from momlint.readers.formats.kubernetes.rendering.stored_output import StoredOutput
+from momlint.readers.formats.render_settings import RenderSettings
+
+MAX_SECONDS = 20
+MAX_OUTPUT = 20_000_000
+#: Applies on Linux only.
+MAX_MEMORY = 1_000_000_000
+_INSTALLATION = {
+    "helm": "install Helm 3.16 or later (https://helm.sh/docs/intro/install/), and add it to PATH",
+    "kustomize": "install Kustomize (https://kustomize.io), and add it to PATH",
+}
+_CORRECT = "correct the error, or exclude the folder"
+
+
+class RenderError(Exception):
+    """Explains why a chart or overlay was not rendered.
+
+    `printed` is the error text of a program that has rejected its input. It may hold secrets, so never report it.
+    """
+
+    def __init__(self, why: str, help_: str = _CORRECT, printed: str = "") -> None:
+        super().__init__(why)
+        self.help, self.printed = help_, printed
+
+
+class _Outcome(NamedTuple):
+    """The result of one run, and its share of the time limit. A limit or the machine may keep it from repeating."""
+
+    result: bytes | RenderError
+    seconds: float = 0.0
+    is_repeatable: bool = True
+
+
+class Renderer:
+    """Runs the program `name` for one chart or overlay. All its runs share one time limit."""
+
+    def __init__(self, name: str, settings: RenderSettings) -> None:
+        self._name, self._settings = name, settings
+        self._seconds_left = settings.seconds
+
+    @cached_property
+    def _program(self) -> str | None:
+        return find_program(self._name, self._settings.untrusted)
+
+    def why_missing(self) -> RenderError | None:
+        """Return why the program cannot be started, or None if it can."""
+        if self._program is not None:
+            return None
+        if find_program(self._name) is not None:
+            return RenderError(phrase("program-untrusted", name=self._name), "pass `--render` if you trust it")
+        return RenderError(phrase("not-installed", name=self._name), _INSTALLATION[self._name])
+
+    def run(self, arguments: Sequence[str], files: Mapping[str, bytes]) -> bytes:
+        """Return the output of the program in a folder that holds only `files`. Raise `RenderError` on failure."""
+        if missing := self.why_missing():
+            raise missing
+        assert self._program is not None
+        if self._seconds_left <= 0:
+            raise self._out_of_time()
+        command, outcomes = (self._program, *arguments), _outcomes()
+        key = command, tuple(files.items())
+        if key not in outcomes:
+            # The output depends only on the files and the program, which the cache has already recorded.
+            with paused():
+                outcomes[key] = with_timer_paused(lambda: self._run_in_copy(command, files))
+        result, seconds, is_repeatable = outcomes[key]
+        self._seconds_left -= seconds
+        if not is_repeatable:
+            note_unrepeatable()
+        if isinstance(result, RenderError):
+            raise result
+        return result
+
+    def _out_of_time(self) -> RenderError:
+        note_unrepeatable()
+        message = phrase("renderer-timeout", limit=self._settings.seconds)
+        return RenderError(message, "raise `--timeout`, or exclude the folder")
+
+    def _run_in_copy(self, command: Sequence[str], files: Mapping[str, bytes]) -> _Outcome:
+        stored = StoredOutput(identity_of(self._name), command, files)
+        if (earlier := stored.get()) is not None:
+            return _Outcome(self._result_of(*earlier, command, files))
+        try:
+            with raising_on_termination(), tempfile.TemporaryDirectory(prefix="momlint-") as temporary:
+                home = Path(temporary).resolve()
+                for path, data in files.items():
+                    target = home / "input" / path
+                    target.parent.mkdir(parents=True, exist_ok=True)
+                    target.write_bytes(data)
+                return self._execute(command, files, home, stored)
+        except OSError as error:
+            message = phrase("program-not-run", name=self._name, why=error.strerror)
+            return _Outcome(RenderError(message, f"check the installation of `{self._name}`"), is_repeatable=False)
+
+    def _execute(
+        self, command: Sequence[str], files: Mapping[str, bytes], home: Path, stored: StoredOutput
+    ) -> _Outcome:
+        seconds = min(MAX_SECONDS, self._seconds_left)
+        environment = self._environment(command[0], home)
+        started, first_cpu = time.monotonic(), _cpu_seconds_of_children()
+        with (
+            (home / "output").open("wb") as output,
+            (home / "errors").open("wb") as errors,
+            guarded_process(
+                command, _memory_limit(), cwd=home / "input", env=environment, stdout=output, stderr=errors
+            ) as process,
+        ):
+            limit = ProcessLimit(process.pid, seconds)
+            is_too_large = False
+            while process.returncode is None and not is_too_large:
+                if limit.is_reached():
+                    return _Outcome(self._too_slow(seconds), seconds, is_repeatable=False)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(POLL_SECONDS)
+                is_too_large = sum(os.fstat(stream.fileno()).st_size for stream in (output, errors)) > MAX_OUTPUT
+        # As in `ProcessLimit`, neither a busy machine nor several threads shorten the limit.
+        used = time.monotonic() - started
+        if os.name == "posix":
+            used = min(used, _cpu_seconds_of_children() - first_cpu)
+        if is_too_large:
+            return _Outcome(RenderError(phrase("output-too-large", limit=MAX_OUTPUT)), used)
+        printed = (home / ("errors" if process.returncode else "output")).read_bytes()
+        if process.returncode:
+            printed = printed.replace(os.fsencode(f"{home / 'input'}{os.sep}"), b"")
+        # Both programs exit with 1 if they reject their input. Any other failure may be the machine's fault.
+        is_repeatable = process.returncode in (0, 1)
+        if is_repeatable:
+            stored.put(process.returncode, printed)
+        return _Outcome(self._result_of(process.returncode, printed, command, files), used, is_repeatable)
+
+    def _too_slow(self, seconds: float) -> RenderError:
+        if seconds < MAX_SECONDS:
+            return self._out_of_time()
+        return RenderError(phrase("renderer-timeout", limit=MAX_SECONDS), "exclude the folder")
+
+    def _result_of(
+        self, exit_code: int, output: bytes, command: Sequence[str], files: Mapping[str, bytes]
+    ) -> bytes | RenderError:
+        if exit_code == 0:
+            return output
+        printed = output.decode("utf-8", "replace")
+        if printed.startswith("Error: unknown flag: --"):
+            return RenderError(phrase("program-too-old", name=self._name), _INSTALLATION[self._name])
+        message = phrase("program-failed", name=self._name, why=reason(printed, files, command[1:]))
+        return RenderError(message, printed=printed)
+
+    def _environment(self, program: str, home: Path) -> dict[str, str]:
+        # With these folders, the program finds no Git, plugins, repositories or cluster credentials.
+        environment = dict.fromkeys(("PATH", "HOME", "USERPROFILE", "APPDATA", "TMPDIR", "TEMP"), str(home))
+        if shim_text(program):  # A script must find its interpreter, and the program that it wraps.
+            environment["PATH"] = os.pathsep.join([*path_folders(self._settings.untrusted), os.defpath])
+        if os.name == "nt":
+            environment["SYSTEMROOT"] = os.environ.get("SYSTEMROOT", "")
+        return environment
+
+
+@once_per_run
+def _outcomes() -> dict[Hashable, _Outcome]:
+    """Return the outcome of each command with its files. A run reads some projects several times."""
+    return {}
+
+
+def _cpu_seconds_of_children() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
+
+
+def _memory_limit() -> str:
+    """Return the shell command that limits the memory, unless the inherited limit is lower."""
+    if sys.platform != "linux":
+        return ""
+    import resource
+
+    inherited = resource.getrlimit(resource.RLIMIT_DATA)[0]
+    if inherited != resource.RLIM_INFINITY and inherited <= MAX_MEMORY:
+        return ""
+    return f"ulimit -d {MAX_MEMORY // 1024} 2>/dev/null;"  # A sandbox may refuse the limit.

@@ -1,0 +1,265 @@
+"""Reads stand-alone shell scripts. Each script that no other script runs is one project.
+
+The project holds the brokers that the script launches, and its *set-ups*: the API calls that it makes to brokers. A
+script that defines no links may still describe *stores*, such as queues or streams. A Makefile or CI job that starts
+the script with other values adds a variant.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+
+from momlint.base.access import Access
+from momlint.base.loading import load
+from momlint.base.phrasing import phrase
+from momlint.base.screening import NameTest, read_if_matching
+from momlint.base.tracing import reusable
+from momlint.findings import Problem
+from momlint.readers.formats import unread
+from momlint.readers.formats.filesystem import names_in
+from momlint.readers.formats.known_products import Products
+from momlint.readers.formats.model import Project
+from momlint.readers.formats.scripts import SUFFIXES, api_calls, concerns_brokers, detect, writes_links
+from momlint.readers.formats.scripts.certainty import for_one_machine, open_guards, shared_subcommand, undecided
+from momlint.readers.formats.scripts.entry_points import image_project
+from momlint.readers.formats.scripts.launches import BrokerLaunch, launches, other_containers
+from momlint.readers.formats.scripts.leftovers import (
+    is_copied_config,
+    unread_calls,
+    unread_files,
+    written_compose_files,
+)
+from momlint.readers.formats.scripts.runs import ScriptRun, record_inputs, repository_disk, run_command, unfinished
+from momlint.readers.formats.scripts.shell.instances import created_config
+from momlint.readers.formats.scripts.shell.parameters import ARGUMENT
+from momlint.readers.formats.scripts.shell.state import ProgramCall, ShellState, Variable
+from momlint.readers.formats.scripts.shell.strings import MAX_CHARACTERS, Str
+from momlint.readers.formats.scripts.starts import starts_of
+from momlint.readers.formats.setups import Setup
+from momlint.source.decoding import decode
+from momlint.source.values import Invalid, PackagingFile, Scalar, folder_of, join
+
+#: The number of other starts that are checked for one script.
+_MAX_STARTS = 16
+_SET_VARIABLE = "set the script's variable with `--var NAME=VALUE`, or its first argument with `--var ARG1=VALUE`"
+_IS_RUNNING = re.compile(r"(?:docker|podman) (?:container )?(?:ps|inspect|ls|start)|pgrep")
+
+
+def read(files: Sequence[str], access: Access, variables: Mapping[str, str], products: Products) -> list[Project]:
+    """Return the projects of the scripts. `variables` are their environment."""
+    scripts = sorted({*files, *_callers(files, access, products)})
+    projects = {file: project for file in scripts if (project := _project(file, access, variables, products))}
+    for file in scripts:
+        if file in projects:
+            for called in _called(projects[file], projects):
+                projects.pop(called, None)
+    covered = {file for project in projects.values() for file in project.covers}
+    for file in scripts:
+        is_unread = bool(projects[file].problems) if file in projects else file not in covered
+        if is_unread and writes_links(access.read(file), products) and (built := image_project(file, access, products)):
+            projects[file] = built
+    return [variant for project in projects.values() for variant in _variants(project, access, variables, products)]
+
+
+def _called(caller: Project, projects: Mapping[str, Project]) -> set[str]:
+    """Return the other scripts that a script's project accounts for."""
+    with_stores = (file for file in caller.texts if file in projects and not projects[file].has_links)
+    return {*caller.covers, *with_stores} - {caller.file}
+
+
+def _variants(default: Project, access: Access, variables: Mapping[str, str], products: Products) -> Iterator[Project]:
+    """Yield a script's project, and one for each other set of values with which the repository starts the script."""
+    yield default
+    text, seen = default.texts[default.file], [dict(variables)]
+    if not default.configures_links:
+        return
+    for caller, passed in starts_of(default.file, text.text, access):
+        if (values := passed | dict(variables)) in seen:
+            continue
+        if len(seen) > _MAX_STARTS:
+            at = Scalar("", PackagingFile(default.file, text, folder_of(default.file)))
+            default.problems.append(at.problem(phrase("too-many-starts", limit=_MAX_STARTS), _SET_VARIABLE))
+            return
+        seen.append(values)
+        if project := _project(default.file, access, values, products):
+            project.variant = os.path.basename(caller) + (f"-{len(seen) - 1}" if len(seen) > 2 else "")
+            project.texts.setdefault(caller, decode(access.read(caller))[0])
+            yield project
+
+
+def _callers(files: Sequence[str], access: Access, products: Products) -> Iterator[str]:
+    """Yield the scripts that mention no broker, but name one of `files` in the same folder or one level below."""
+    wanted: dict[str, set[str]] = {}
+    for file in files:
+        for folder in (folder_of(file), join(folder_of(file), os.pardir)):
+            wanted.setdefault(folder, set()).add(os.path.basename(file))
+    for folder, names in wanted.items():
+        siblings = names_in(folder, _is_script) if access.has(folder) else []
+        for file in (join(folder, sibling) for sibling in siblings):
+            # Discovery reports a script that cannot be read.
+            with contextlib.suppress(OSError):
+                data = read_if_matching("|".join(map(re.escape, sorted(names))), file, access)
+                if data is not None and not detect(file, data, products):
+                    yield file
+
+
+def run_script(
+    at: Scalar,
+    access: Access,
+    variables: Mapping[str, str],
+    products: Products,
+    *,
+    ignores_defaults: bool = False,
+    code: Str | None = None,
+) -> ScriptRun:
+    """Evaluate the script that `at` is in, or the `code` from that file, as if a user started it in its folder."""
+    start = Str.of(at)
+    disk, path = repository_disk(at, access, products)
+    environment = {name: Variable({"0": start.with_value(value)}, exported=True) for name, value in variables.items()}
+    names = [f"{ARGUMENT}{number}" for number in range(1, 10)]
+    count = max((number for number, name in enumerate(names, 1) if name in variables), default=1)
+    arguments = [
+        start.with_value(variables[name]) if name in variables else start.unknown(name) for name in names[:count]
+    ]
+    words, state = [start.with_value(path), *arguments], ShellState(environment, disk.files.working_dir)
+    if code is not None:
+        words = [start.with_value("bash"), start.with_value("-c"), code]
+    return run_command(words, state, disk, start, variables, ignores_defaults=ignores_defaults)
+
+
+def _project(file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
+    """Return a script's project, or None if it does nothing that momlint reads. `unread` still scans such a script."""
+    return reusable(("script", file), partial(_evaluated, file, access, variables, products))
+
+
+def _evaluated(file: str, access: Access, variables: Mapping[str, str], products: Products) -> Project | None:
+    text = decode(access.read(file))[0]
+    project, at = Project(file, texts={file: text}), Scalar("", PackagingFile(file, text, folder_of(file)))
+    run = run_script(at, access, variables, products)
+    problem = run.problem
+    if len(text.text) > MAX_CHARACTERS:
+        problem = Invalid(at, phrase("too-many-characters", limit=MAX_CHARACTERS)).problem
+    if problem:
+        record_inputs(project, run, ())
+        project.problems.append(problem)
+        return project if any(_may_link(name, text.text, products) for name, text in project.texts.items()) else None
+    if run.shell.used_defaults:
+        other = run_script(at, access, variables, products, ignores_defaults=True)
+        project.problems += _optional_links(run, other)
+        if project.problems:
+            record_inputs(project, other, ())
+    translation = api_calls.translate(run.shell)
+    texts = (text.text, *(script.text for script in run.shell.scripts))
+    may_link = any(concerns_brokers(code.encode("utf-8", "replace"), products) for code in texts)
+    linked = _with_results(project, run, translation) if may_link or _has_links(translation.setups) else None
+    result = linked or _without_links(Project(file, texts={file: text}), run, translation.setups)
+    clients = [*other_containers(result or project, run.shell.calls, run.shell.disk)]
+    if clients:
+        result = result or Project(file, texts={file: text})
+        result.services += (replace(client, is_application=True) for client in clients)
+    return result
+
+
+def _has_links(setups: Sequence[Setup]) -> bool:
+    return any(setup.api.has_links for setup in setups)
+
+
+def _without_links(project: Project, run: ScriptRun, setups: Sequence[Setup]) -> Project | None:
+    """Return the project of a script that only starts containers or describes stores, or None if it does neither."""
+    shell = run.shell
+    project.setups = [*setups]
+    started = launches(project, shell.calls, shell.disk)
+    _add_services(project, [launch for launch in started if not launch.service.container.is_process])
+    if not (project.setups or project.services):
+        return None
+    record_inputs(project, run, [word for call in shell.calls for word in call.words])
+    project.rule_out_links()
+    return project
+
+
+def _optional_links(default: ScriptRun, other: ScriptRun) -> Iterator[Problem]:
+    """Report the commands that create more links in the `other` run, whose options are unknown."""
+
+    def place(call: ProgramCall) -> object:
+        return call.words[0].pieces[0].source.file, call.words[0].pieces[0].start
+
+    made = Counter(map(place, default.shell.calls))
+    possible = Counter(map(place, other.shell.calls))
+    optional = {place(call): call for call in api_calls.link_calls(other.shell) if open_guards(call)}
+    for key, call in optional.items():
+        if possible[key] > made[key]:
+            yield call.words[0].scalar().problem(phrase("optional-link"), _SET_VARIABLE)
+
+
+def _with_results(project: Project, run: ScriptRun, found: api_calls.Translation) -> Project | None:
+    """Fill a project with the brokers, set-ups and problems of a run. Return None if the script adds nothing."""
+    shell, text, products = run.shell, project.texts[project.file], run.shell.products
+    started = [*launches(project, shell.calls, shell.disk)]
+    for generator in products.scripts.generators:
+        started += load(generator.launches)(project, shell, {launch.service.name for launch in started})
+    configures = any(setup.api.has_links and not setup.is_auxiliary for setup in found.setups)
+    if not any(launch.needed for launch in started):
+        if not _has_links(found.setups) and not project.problems and not _is_self_contained(run, text.text):
+            return None
+        started = [
+            launch
+            for launch in started
+            if launch.service.container.platform == "docker" or (configures and launch.service.shares_network is None)
+        ]
+    _add_services(project, started)
+    is_list = not text.text.startswith("#!") and not project.file.endswith(SUFFIXES)
+    project.setups = [*for_one_machine(found.setups)] if is_list else found.setups
+    # The run has no link set-ups, brokers or problems, and the script is not known to be free of hidden links.
+    if not (configures or started or project.problems or _is_self_contained(run, text.text)):
+        return project  # `unread` still scans the script.
+    # Report the calls and written files that may define links, but that nothing above has read.
+    handled = (
+        found.done
+        | {id(launch.call) for launch in started}
+        | {id(call) for call in shell.calls if created_config(call, products)}
+    )
+    used = [
+        *found.inputs,
+        *(content for launch in started for content in launch.written if not is_copied_config(content, products)),
+    ]
+    project.problems += unread_calls((call for call in shell.calls if id(call) not in handled), products)
+    project.problems += unfinished(run)
+    project.problems += unread_files(shell, {content.value for content in used})
+    if configures:
+        project.problems += written_compose_files(shell)
+    record_inputs(project, run, [*used, *(word for call in shell.calls if id(call) in handled for word in call.words)])
+    return project
+
+
+def _is_self_contained(run: ScriptRun, text: str) -> bool:
+    """Return whether a script calls broker tools, and has no functions, options or output that could hide links."""
+    has_more = re.search(r"\w ?\(\)|\bfunction |getopts|\$#|<<", text)
+    return run.shell.products.mentions_tool(text) and not has_more and run.shell.abort is None
+
+
+def _may_link(file: str, text: str, products: Products) -> bool:
+    return bool(
+        re.search(products.scripts.set_up, text) or unread.find(file, text.encode("utf-8", "replace"), products)
+    )
+
+
+def _add_services(project: Project, started: Sequence[BrokerLaunch]) -> None:
+    assumed = shared_subcommand([launch.call for launch in started])
+    for launch in started:
+        # A check for a running container only avoids starting it twice.
+        guards = [guard for guard in open_guards(launch.call, assumed) if not _IS_RUNNING.search(guard.evidence)]
+        if not guards:
+            project.services.append(launch.service)
+        elif launch.needed:
+            project.problems.append(undecided(launch.call, guards[0]))
+
+
+@NameTest
+def _is_script(name: str) -> bool:
+    return name.endswith(SUFFIXES)

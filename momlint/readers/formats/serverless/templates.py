@@ -1,0 +1,136 @@
+"""Builds the CloudFormation template that the framework generates for a service."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from momlint.readers.formats.serverless.events import FunctionEvents
+from momlint.readers.formats.serverless.functions import Function, Generated, add_function, add_roles, normalised
+from momlint.readers.formats.serverless.gaps import Gaps
+from momlint.readers.formats.serverless.trees import is_symbol, list_of, located, mapping_of, merged, symbol_in
+from momlint.readers.formats.serverless.variables import REGION, ServiceVariables
+from momlint.source.values import Scalar, Table, Value, overlaid, rewritten, text_at
+
+#: The plugins that let ``#{NAME}`` stand for a reference.
+_REFERENCE_PLUGINS = ("serverless-pseudo-parameters", "serverless-cloudformation-sub-variables")
+#: The settings of a function that can affect a link.
+_SETTINGS = re.compile("name|events|role|condition|timeout|onError|destinations|provisionedConcurrency|snapStart|iam.*")
+
+
+class ServerlessService:
+    """A service and its `template`. The constructor raises `Invalid` for a malformed file."""
+
+    def __init__(self, variables: ServiceVariables) -> None:
+        self._variables = variables
+        self._generated = Generated()
+        self.gaps = Gaps(variables, self._generated)
+        self._has_references = any(name in _REFERENCE_PLUGINS for name in self.gaps.plugins)
+        self._region = variables.region()
+        self._prefix = f"{variables.service()}-{variables.stage()}"
+        self.stack_name = text_at(variables.find("provider", "stackName")) or self._prefix
+        stated = self._stated_resources()
+        functions = {function.key.value: function for function in self._functions()}
+        buses = [
+            text_at(entry, "Properties", "Name")
+            for entry in stated.table("Resources").values()
+            if text_at(entry, "Type") == "AWS::Events::EventBus"
+        ]
+        for function in functions.values():
+            add_function(function, functions, variables, self._generated)
+            self._add_events(function, buses)
+        add_roles([*functions.values()], variables, self.gaps.plugins, self._generated)
+        self.gaps.note_plugins()
+        self.template = mapping_of(self._substituted(self._extended(stated)))
+
+    def _parts(self, section: str) -> Iterator[Table]:
+        """Yield the mappings of a section, which may be a list of them."""
+        for part in list_of(self._variables.find(section)):
+            yield self.gaps.known_mapping(self._variables.expanded(part))
+
+    def _stated_resources(self) -> Table:
+        parts = []
+        for stated in self._parts("resources"):
+            part = self._normal(mapping_of(self._variables.resolved(stated)))
+            for section in ("Resources", "extensions"):
+                if section in part:
+                    part[section] = entries = self.gaps.known_mapping(part[section])
+                    for name, entry in entries.items():
+                        entries[name] = self.gaps.known_mapping(entry)
+            # Whatever needs a value from an unknown section gets a placeholder.
+            parts.append(Table((part.at[key], value) for key, value in part.items() if not is_symbol(value)))
+        template: Value = Table()
+        for part in parts:
+            template = merged(template, part)
+        return mapping_of(template)
+
+    def _functions(self) -> Iterator[Function]:
+        functions = Table()
+        for part in self._parts("functions"):
+            for name, entry in part.items():
+                stated = self.gaps.known_mapping(self._variables.expanded(entry))
+                settings = Table(
+                    (stated.at[key], self._variables.resolved(stated[key]))
+                    for key in filter(_SETTINGS.fullmatch, stated)
+                )
+                if stated:
+                    functions.put(part.at[name], merged(functions.get(name), self._normal(settings)))
+        for name, key in functions.at.items():
+            settings = functions.table(name)
+            yield Function(key, settings, text_at(settings, "name") or f"{self._prefix}-{name}", normalised(name))
+
+    def _add_events(self, function: Function, buses: Sequence[str]) -> None:
+        events = FunctionEvents(function, self._variables, self._generated, buses)
+        for position, entry in enumerate(list_of(function.settings.get("events")), 1):
+            event = self.gaps.known_mapping(entry)
+            for type_, stated in event.items():
+                if stated and self.gaps.is_read(event.at[type_], stated):
+                    events.add(event.at[type_], stated, position)
+
+    def _extended(self, stated: Table) -> Table:
+        """Merge the stated resources into the generated ones. An extension then replaces whole properties."""
+        resources = mapping_of(merged(self._generated.resources, stated.get("Resources")))
+        extensions = stated.table("extensions")
+        for name in filter(resources.__contains__, extensions):
+            entry, extension = resources.table(name), extensions.table(name)
+            resources[name] = extended = overlaid(entry, extension)
+            if "Properties" in extended:
+                extended["Properties"] = overlaid(entry.table("Properties"), extension.table("Properties"))
+        template = Table((stated.at[key], value) for key, value in stated.items() if key != "extensions")
+        template.put(self.gaps.start.with_value("Resources"), resources)
+        return template
+
+    def _normal(self, table: Table) -> Table:
+        """Write references and the service's own region as symbols."""
+
+        def change(_key: str, scalar: Scalar) -> Scalar:
+            text = scalar.value
+            if self._has_references:
+                text = re.sub(r"#\{([\w:.]+)\}", lambda match: f"${{{match[1].replace('::', '.')}}}", text)
+            text = re.sub(rf"(arn:[^:]*:[\w-]+:){re.escape(self._region)}:", rf"\1${{{REGION}}}:", text)
+            # The framework reads YAML 1.2, in which these words are strings.
+            is_word = text.lower() in ("yes", "no", "on", "off")
+            return scalar.with_value(text) if is_word or text != scalar.value else scalar
+
+        return rewritten(table, change)
+
+    def _substituted(self, value: Value) -> Value:
+        """Wrap each string that has a symbol in the function that makes it a placeholder."""
+        if isinstance(value, list):
+            return [self._substituted(item) for item in value]
+        if isinstance(value, Table):
+            return Table((value.at[key], self._argument(key, item)) for key, item in value.items())
+        if value is None or not (symbol := symbol_in(value)):
+            return value
+        if is_symbol(value) and symbol.startswith(("self.", "file.")):
+            # Such a value may be a reference to any resource of the service.
+            return located({"Fn::Select": [{"Ref": symbol}, []]}, value)
+        return located({"Fn::Sub": value}, value)
+
+    def _argument(self, key: str, value: Value) -> Value:
+        """Like `_substituted`, but keep the values that CloudFormation reads as plain strings."""
+        if key in ("Fn::Sub", "Fn::If") and isinstance(value, list):
+            return [*value[:1], *map(self._substituted, value[1:])]
+        if key in ("Fn::Sub", "Type", "Condition", "Default", "Transform") and isinstance(value, Scalar):
+            return value
+        return self._substituted(value)

@@ -1,0 +1,221 @@
+"""Describes the two ends of a connection: where each runs, and under which names."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from momlint.base.hosts import CLUSTER_NETWORK
+from momlint.base.phrasing import reason_of
+from momlint.model.network.addresses import Address
+from momlint.model.network.applications import Application
+from momlint.model.network.broker import Broker
+from momlint.readers.formats.model import Project, Service
+from momlint.readers.formats.reachability import Placement
+from momlint.readers.inputs.addresses.places import ProjectLocation
+from momlint.readers.inputs.model import Package
+from momlint.readers.inputs.reading.outlines import BrokerOutline, outline_of
+from momlint.readers.products.naming import host_names_of
+from momlint.source.gaps import Aspect, Extent, Gap
+
+
+@dataclass(eq=False)
+class RunningProject:
+    """One variant of a project, with its services by name."""
+
+    package: Package
+    project: Project
+
+    @cached_property
+    def services(self) -> Mapping[str, Service]:
+        """Return the services by name."""
+        return {service.name: service for service in self.project.services}
+
+    @cached_property
+    def named(self) -> Mapping[tuple[str, str], list[Service]]:
+        """Return the services that have each pair of a network and a host name."""
+        named = defaultdict(list)
+        for service in self.project.services:
+            for name in names_on_networks(service):
+                named[name].append(service)
+        return dict(named)
+
+    @cached_property
+    def with_sidecars(self) -> frozenset[str]:
+        """Return the names of the services whose network stack another service uses."""
+        return frozenset(service.shares_network for service in self.project.services if service.shares_network)
+
+    @cached_property
+    def unknown_names(self) -> list[tuple[str, Extent]]:
+        """Return each host name or network that the repository does not show, after the name of its service."""
+        aspects = (Aspect.ALIAS, Aspect.HOST_NAME, Aspect.NETWORK)
+        return [
+            (service.name, gap.extent)
+            for service in self.project.services
+            for gap in service.problems
+            if isinstance(gap, Gap) and gap.extent and gap.extent.aspect in aspects
+            if reason_of(gap.message) != "replicas-as-one"
+        ]
+
+    def stack_owner(self, service: Service) -> Service:
+        """Return the service whose network stack a service uses. Unless that is a sidecar, it is the same one."""
+        return self.services.get(service.shares_network or "", service)
+
+
+@dataclass(eq=False, kw_only=True)
+class NetworkEnd:
+    """A broker, an application or a script that opens or accepts connections.
+
+    `slot` identifies the project or standalone file, and `variant` one of its alternative configurations.
+    Ends with the same `slot` and `variant` always run together. Those that differ only in `variant` never do.
+    """
+
+    slot: str
+    variant: str = ""
+    #: The enclosing folders, nearest first.
+    folders: tuple[str, ...] = ("",)
+    #: Its name in a manifest or a packaging file.
+    name: str | None = None
+    home: RunningProject | None = None
+    service: Service | None = None
+    #: That of its network stack. A standalone file has none.
+    placement: Placement | None = None
+    #: The slots of the projects that mount its file but never start it.
+    unused_in: frozenset[str] = frozenset()
+    #: The network and the host name of the project's services. A broker omits those that have links.
+    other_services: Collection[tuple[str, str]] = frozenset()
+
+    def __post_init__(self) -> None:
+        if self.home and self.service:
+            self.placement = self.home.stack_owner(self.service)
+
+    def sees_other_service(self, host: str) -> bool:
+        """Return whether one of the `other_services` has a host name on one of its networks."""
+        return any((network, host) in self.other_services for network in self.networks)
+
+    @property
+    def networks(self) -> list[str]:
+        """Return the real names of its networks."""
+        return sorted(self.placement.networks) if self.placement else []
+
+    @property
+    def stack(self) -> str:
+        """Identify its network stack. That of the machine is ``host``."""
+        if self.placement is None or self.placement.shares_network == "host":
+            return "host"
+        owner = self.home.stack_owner(self.service).name if self.home and self.service else self.name
+        return f"{self.slot}#{owner}"
+
+    @cached_property
+    def names(self) -> frozenset[tuple[str, str]]:
+        """Return the network and the host name of each of its container's names."""
+        return names_on_networks(self.placement) if self.placement else frozenset()
+
+    @cached_property
+    def service_names(self) -> frozenset[str]:
+        """Return the host names of its container on all networks."""
+        return frozenset(name for _, name in self.names)
+
+    @cached_property
+    def namespaces(self) -> frozenset[str]:
+        """Return the Kubernetes namespaces in which it runs or has a name."""
+        if self.placement is None or CLUSTER_NETWORK not in self.placement.networks:
+            return frozenset()
+        return frozenset(name.partition("/")[2] for name in self.placement.networks if name != CLUSTER_NETWORK)
+
+
+@dataclass(eq=False, kw_only=True)
+class BrokerEndpoint(NetworkEnd):
+    """A broker that can connect to others and be connected to."""
+
+    broker: BrokerOutline
+    #: Lower-case names that are guessed from its file's path.
+    file_names: frozenset[str] = frozenset()
+    #: The addresses that a manifest gives it. A port of None matches any port.
+    hosts: list[tuple[str, int | None]] = field(default_factory=list)
+    #: The whole configuration of a packaged broker. Another process may have read a standalone file.
+    packaged: Broker | None = None
+
+    @property
+    def identity(self) -> str:
+        """Return a key that all variants of this broker share."""
+        return self.slot if self.placement is None else self.broker.id
+
+    @cached_property
+    def addresses(self) -> dict[tuple[str, int | None], Address]:
+        """Return the addresses that the broker connects to, by host and port."""
+        return {(address.host, address.port): address for address in self.broker.addresses}
+
+    @cached_property
+    def ports(self) -> frozenset[int]:
+        """Return the ports of the known listeners."""
+        return self.broker.ports
+
+    def publishes(self, port: int | None) -> bool:
+        """Return whether the container has a port of the machine, under another number than its own."""
+        return self.placement is not None and self.placement.published.get(port or 0, port) != port
+
+    def listens(self, port: int | None) -> bool:
+        """Return whether the broker may have a listener on `port`."""
+        return port is None or port in self.ports or not self.broker.ports_known
+
+    def forwarded(self, host: str) -> Mapping[int, int | None]:
+        """Return the ports that a Kubernetes Service forwards under this host name. Other names have none."""
+        return self.placement.ports.get(host, {}) if self.placement else {}
+
+    def accepts(self, port: int | None) -> bool:
+        """Return whether `port` is a listener, or is published and leads to one."""
+        published = self.placement.published if self.placement is not None else {}
+        return self.listens(port) or (port is not None and port in published and self.listens(published[port]))
+
+
+@dataclass(eq=False, kw_only=True)
+class ClientEnd(NetworkEnd):
+    """An application. A KEDA scaler has no `service`, and `namespace` is empty outside Kubernetes."""
+
+    home: RunningProject
+    application: Application
+    place: ProjectLocation
+    namespace: str
+
+    @property
+    def is_in_kubernetes(self) -> bool:
+        """Return whether the client is a pod or a KEDA scaler."""
+        return bool(self.namespace)
+
+    @property
+    def stack(self) -> str:
+        """Identify its network stack. One client stands for all pods of its workload."""
+        return workload_of(self.service) if self.is_in_kubernetes and self.service else super().stack
+
+    def shares_project(self, other: NetworkEnd) -> bool:
+        """Return whether an end belongs to the same variant of the same project."""
+        own = self.home.package
+        return other.home is not None and (own.file, own.variant) == (
+            other.home.package.file,
+            other.home.package.variant,
+        )
+
+    def is_with(self, other: NetworkEnd) -> bool:
+        """Return whether an end is deployed with the client. Several Kubernetes projects may share a manifest."""
+        if self.is_in_kubernetes and other.home and (self.slot == other.slot or self.slot in other.home.project.texts):
+            return True
+        return self.shares_project(other)
+
+
+def workload_of(service: Service) -> str:
+    """Identify the Compose service or the workload that defines a container, in whichever project it is read."""
+    at = service.container.service
+    return f"{at.file}:{at.span.start.line}:{at.span.start.column}"
+
+
+def names_on_networks(placement: Placement) -> frozenset[tuple[str, str]]:
+    """Return the network and the host name of each name of a container."""
+    return frozenset((network, name) for network, names in placement.networks.items() for name in names)
+
+
+def endpoint_of(broker: Broker) -> BrokerEndpoint:
+    """Create the endpoint for a broker whose deployment is already known, so that folders do not matter."""
+    return BrokerEndpoint(broker=outline_of(broker), slot=broker.id, file_names=host_names_of(broker.file))

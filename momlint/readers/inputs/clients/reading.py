@@ -1,0 +1,101 @@
+"""Reads the client applications in packaging files, such as Compose services and Kubernetes workloads.
+
+Grouping has the projects of a run. Opening a deployment calls `projects_again` for its own clients.
+A *scaler* is a KEDA trigger, which connects to a broker but has no container.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.base.labels import reserve
+from momlint.base.loading import load
+from momlint.base.read_cache import Parsed
+from momlint.model.network.applications import Application
+from momlint.readers.formats.model import Project, Service
+from momlint.readers.formats.registry import FORMATS
+from momlint.readers.inputs.model import Package, Workspace
+from momlint.readers.inputs.reading.brokers import PROJECTS, read_projects
+from momlint.readers.inputs.reading.scoped_reading import variables_of
+
+_READ = "momlint.readers.products.applications.reading:read_applications"
+
+
+class Running(NamedTuple):
+    """An application and its container. A scaler has none."""
+
+    application: Application
+    service: Service | None
+
+
+_APPLICATIONS: Parsed[dict[str, Running]] = Parsed()
+
+
+def client_projects(projects: Mapping[Package, Project]) -> dict[Package, Project]:
+    """Return the projects of the formats whose containers may be clients."""
+    kinds = {kind for kind, format_ in FORMATS.items() if format_.has_clients}
+    return {package: project for package, project in projects.items() if package.format in kinds}
+
+
+def projects_again(
+    packages: Sequence[Package], workspace: Workspace, read: Mapping[Package, Project] = {}
+) -> dict[Package, Project]:
+    """Return the projects that grouping has read, as far as they still exist. May raise `OSError`.
+
+    After a trial edit they must be read again, except for those that the caller has just `read`.
+    """
+    known = {package._replace(services=()): project for package, project in read.items() if not package.setups}
+    projects: dict[Package, Project] = {}
+    batches: dict[tuple[str, object], list[Package]] = defaultdict(list)
+    for package in packages:
+        plain = package._replace(services=(), surroundings=None)
+        if project := PROJECTS.get(plain, workspace) or known.get(plain):
+            projects[package] = project
+        else:
+            # A format that renders searches the whole repository for releases, so it reads all packages at once.
+            batches[package.format, None if FORMATS[package.format].renders else package.files].append(package)
+    for (kind, _), wanted in batches.items():
+        files = sorted({file for package in wanted for file in package.files})
+        by_variant = {(project.file, project.variant): project for project in read_projects(kind, files, workspace)}
+        for package in wanted:
+            key = (package.file, package.variant)
+            if key in by_variant:
+                projects[package] = by_variant[key]
+    return projects
+
+
+def containers_of(project: Project) -> Iterator[Service]:
+    """Yield the containers of a project that may be clients."""
+    return (service for service in project.services if not service.unmanaged)
+
+
+def applications_of(package: Package, project: Project, workspace: Workspace) -> Mapping[str, Running]:
+    """Return the scalers of a project and the applications among the package's services, by the id of their owner."""
+    cached = _APPLICATIONS.get(package, workspace)
+    if cached is not None:
+        return cached
+    names = set(package.services)
+    services = {
+        f"{project.file}#{service.name}": service for service in containers_of(project) if service.name in names
+    }
+    applications: dict[str, Running] = {}
+    taken: set[str] = set()
+    variables = variables_of(project, workspace.variables)
+    clients = replace(project, services=[*map(_as_written, services.values())])
+    for application in load(_READ)(clients, variables, package.surroundings):
+        # Several variants of a project may use one broker.
+        owner = replace(application.owner, id=reserve(f"{application.owner.id}#client:{package.variant}", taken))
+        applications[owner.id] = Running(application._replace(owner=owner), services.get(application.owner.id))
+    _APPLICATIONS.put(package, workspace, applications)
+    return applications
+
+
+def _as_written(service: Service) -> Service:
+    """Return a service without the variables that its platform injects."""
+    if not service.injected:
+        return service
+    environment = {name: value for name, value in service.container.environment.items() if name not in service.injected}
+    return replace(service, container=service.container._replace(environment=environment))

@@ -1,0 +1,46 @@
+"""Finds the broker configuration that ``.gitignore`` files hide, so that it is never skipped silently."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from typing import Final
+
+from momlint.base.access import read_start
+from momlint.base.phrasing import listed
+from momlint.readers.inputs.discovery.walking import FolderWalk, slashed
+from momlint.readers.inputs.kinds import has_topology_name
+
+#: The kind of a configuration or topology file that is not checked, because Git ignores it or `is_closed_link`.
+IGNORED: Final = "ignored"
+HOW_TO_CHECK: Final = "pass the files as arguments, or set `respect-gitignore = false`"
+
+#: Build output can be huge. These limit the entries listed and the files opened per ignored folder, and the bytes read.
+MAX_ENTRIES, MAX_FILES, MAX_BYTES = 500, 50, 65_536
+
+
+def ignored_configs(entries: Sequence[os.DirEntry[str]], excluded: Callable[[str], bool]) -> Iterator[str]:
+    """Yield the configuration and topology files among ignored entries and near the top of ignored folders."""
+    from momlint.readers.products.registry import kind_of, may_be_native
+
+    for entry in entries:
+        files = FolderWalk(excluded).files(entry.path, MAX_ENTRIES) if entry.is_dir(follow_symlinks=False) else [entry]
+        candidates = (file for file in files if may_be_native(file.name) or has_topology_name(file.name))
+        for file in islice(candidates, MAX_FILES):
+            with contextlib.suppress(OSError):  # An ignored file must not fail the run.
+                if has_topology_name(file.name) or (
+                    not file.is_symlink() and kind_of(file.path, read_start(file, MAX_BYTES))
+                ):
+                    yield slashed(file.path)
+
+
+def is_closed_link(file: str) -> bool:
+    """Return whether an `IGNORED` file is a symbolic link whose target is missing or outside the root."""
+    return os.path.islink(file) and not has_topology_name(file)
+
+
+def skipped_note(files: Sequence[str]) -> str:
+    """Return the note about ignored files that no deployment reads."""
+    return f"skipped {listed(files, 3)}, which Git ignores; to check such files, {HOW_TO_CHECK}"

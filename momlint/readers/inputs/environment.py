@@ -1,0 +1,52 @@
+"""Decides which of the deployments at a path a topology file describes.
+
+One environment often has a project for each product, such as ``kafka/prod`` and ``rabbitmq/prod``. No link joins them,
+so the search finds two deployments. A topology file that names brokers or clients of both describes them together.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from momlint.model.topology.requirements.dividing import written_names
+from momlint.model.topology.validation.validate import ValidatedDocument
+from momlint.readers.inputs.deployment import parts_of
+from momlint.readers.inputs.joining import DeploymentPart
+from momlint.readers.inputs.model import Deployment, Workspace
+
+
+def described_together(
+    selected: Sequence[Deployment], documents: Sequence[ValidatedDocument], workspace: Workspace
+) -> list[Deployment]:
+    """Return the deployments that the documents describe as one, or nothing if the choice is ambiguous."""
+    with_brokers = [deployment for deployment in selected if deployment.loose or deployment.packages]
+    if len(selected) == 1 or (len(with_brokers) == 1 and with_brokers[0].has_only_servers):
+        return with_brokers or [*selected]
+    parts = {deployment.name: parts_of(deployment, workspace) for deployment in selected}
+    named = _named(parts, written_names(documents))
+    kept = [deployment for deployment in selected if deployment.name in named or not deployment.is_lone_script]
+    if 0 < len(kept) < len(selected):
+        return described_together(kept, documents, workspace)
+    # A cluster that nothing links to takes part only if the documents name it.
+    chosen = [deployment for deployment in selected if deployment.name in named or not deployment.has_only_servers]
+    linking = [deployment.name for deployment in chosen if not deployment.has_only_servers]
+    if len(linking) > 1 and not named.issuperset(linking):
+        return []
+    # Two deployments of one family may be two environments, or may have lost the link between them.
+    families: Counter[str] = Counter()
+    for deployment in chosen:
+        families.update({broker.family.name for part in parts[deployment.name] for broker in part.brokers})
+    return chosen if all(count == 1 for count in families.values()) else []
+
+
+def _named(parts: dict[str, list[DeploymentPart]], written: set[str]) -> set[str]:
+    """Return the deployments with a broker, member or client that is `written`, and that no other deployment has."""
+    names = {deployment: written & {name for part in own for name in _names(part)} for deployment, own in parts.items()}
+    owners = Counter(name for own in names.values() for name in own)
+    return {deployment for deployment, own in names.items() if any(owners[name] == 1 for name in own)}
+
+
+def _names(part: DeploymentPart) -> set[str]:
+    members = (member.name for cluster in part.joined.clusters for member in cluster.members)
+    return {*part.names, *members, *(hop.client for hop in part.joined.client_hops)}

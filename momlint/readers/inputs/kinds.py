@@ -1,0 +1,106 @@
+"""Classifies a file by its name and content.
+
+A file is a topology, a broker's configuration, a packaging file such as a Compose file, or a file that may define links
+but has no reader. The detectors are named as ``module:function``, so that they are imported only on demand.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import Final
+
+from momlint.base.loading import load
+from momlint.readers.formats.registry import DOCUMENT_SUFFIXES, FORMATS
+from momlint.readers.formats.searched_folders import LOCK_FILES
+from momlint.readers.inputs.packagings import known_products
+from momlint.source.utf8 import as_utf8
+
+TOPOLOGY: Final = "topology"
+#: The kind of a file that could define links and has no reader.
+UNREAD: Final = "unread"
+#: The kind of a file that only starts a broker or a client, in a packaging that has no reader.
+LAUNCHER: Final = "launcher"
+
+
+_YAML: Final = (".yaml", ".yml")
+
+_MAY_BE_UNREAD, _FIND_UNREAD = "momlint.readers.formats.unread:may_matter", "momlint.readers.formats.unread:find"
+_FIND_WORKLOADS = "momlint.readers.formats.unread_workloads:find"
+_MAY_BE_NATIVE = "momlint.readers.products.registry:may_be_native"
+_IS_IGNORED = "momlint.readers.formats.unread:is_ignored"
+_IS_REQUIREMENTS_FILE = "momlint.readers.inputs.unmarked:is_requirements_file"
+_REQUIREMENT_KEYS: Final = (b"publishers", b"deployment", b"topics")
+_IS_NETWORK_FILE = "momlint.readers.inputs.unmarked:is_network_file"
+_NETWORK_KEYS: Final = (b"publishers", b"brokers", b"links", b"topics")
+_FORMAT_SUFFIXES: Final = tuple({suffix for format_ in FORMATS.values() for suffix in format_.suffixes} - {""})
+_TOPOLOGY_NAMES = ("topology.yaml", "topology.yml")
+TOPOLOGY_SUFFIXES = (".mom.yaml", ".mom.yml")
+# The first line with content. It sets the indentation of the top level.
+_FIRST = re.compile(rb"^([ ]*)(?!---(?:\s|$)|%|#)[^\s#]", re.MULTILINE)
+_KEY = rb"(?:momlint|'momlint'|\"momlint\")[ \t]*:(?:\s|$)"
+_SECTION = rb"['\"]?(?:momlint|brokers|links|topics|routing|failures|colours|groups|specs|include)['\"]?[ \t]*:(?:\s|$)"
+
+
+def may_be_input(path: str) -> bool:
+    """Return whether a file with this name is worth opening."""
+    name = path.lower()
+    if name.endswith(LOCK_FILES) and os.path.basename(name) in LOCK_FILES:
+        return False
+    if name.endswith(_YAML + DOCUMENT_SUFFIXES) or load(_MAY_BE_NATIVE)(path) or load(_MAY_BE_UNREAD)(path):
+        return True
+    return name.endswith(_FORMAT_SUFFIXES) and not load(_IS_IGNORED)(path)
+
+
+def has_topology_name(path: str) -> bool:
+    """Return whether the file's name marks it as a topology."""
+    path = path.lower()
+    return path.endswith(_YAML) and (path.endswith(TOPOLOGY_SUFFIXES) or os.path.basename(path) in _TOPOLOGY_NAMES)
+
+
+def classify(path: str, data: bytes) -> str | None:
+    """Return `TOPOLOGY`, a product's kind, a key of `FORMATS`, `UNREAD`, `LAUNCHER`, or None for another file."""
+    name, data = path.lower(), as_utf8(data)
+    if name.endswith(_YAML) and (_is_topology(path, data) or _is_unmarked_topology(path, data)):
+        return TOPOLOGY
+    from momlint.readers.products.registry import PRODUCTS, kind_of, may_be_native  # A topology file needs no product.
+
+    if (may_be_native(name) or name.endswith(_YAML)) and (kind := kind_of(path, data)) is not None:
+        return kind
+    if "." not in os.path.basename(name):
+        for product in PRODUCTS.values():
+            if product.start and re.match(product.start, data) and kind_of(path, data) == product.kind:
+                return product.kind
+    products = known_products()
+    for kind, format_ in FORMATS.items():
+        if name.endswith(format_.suffixes) and load(format_.detect)(path, data, products):
+            return kind
+    if load(_FIND_UNREAD)(path, data, products):
+        return UNREAD
+    return LAUNCHER if load(_FIND_WORKLOADS)(path, data, products) else None
+
+
+def _is_unmarked_topology(path: str, data: bytes) -> bool:
+    if all(key in data for key in _NETWORK_KEYS) and load(_IS_NETWORK_FILE)(path, data):
+        return True
+    return all(key in data for key in _REQUIREMENT_KEYS) and load(_IS_REQUIREMENTS_FILE)(path, data)
+
+
+def _is_topology(path: str, data: bytes) -> bool:
+    """Return whether a file has the name of a topology file, or the top-level key ``momlint``."""
+    if b"momlint" not in data and not has_topology_name(path):
+        return False
+    first = _FIRST.search(data)
+
+    def has_top_level(key: bytes) -> bool:
+        indent = len(first[1]) if first else 0
+        return re.search(rb"^(?:--- )?[ ]{%d}" % indent + key, data, re.MULTILINE) is not None
+
+    if os.path.basename(path).lower() in _TOPOLOGY_NAMES:
+        # Other tools use this name too. Their files have top-level keys, but none of momlint's.
+        is_block = first is not None and first[0][-1:] not in b"{[!&*|>"
+        return not is_block or has_top_level(_SECTION) or not has_top_level(rb"[^\s#:]+:(?:\s|$)")
+    if has_topology_name(path):
+        return True
+    is_flow = rb"^(?:---)?[ \t]*\{\s*" + _KEY
+    return has_top_level(_KEY) or re.search(is_flow, data, re.MULTILINE) is not None

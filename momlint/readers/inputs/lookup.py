@@ -1,0 +1,193 @@
+"""Finds the deployment that the ``deployment`` key of a topology file names."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import reduce
+
+from momlint.base.access import Refused
+from momlint.base.components import connected
+from momlint.base.phrasing import listed, phrase
+from momlint.base.read_cache import Parsed, real_path
+from momlint.model.topology.files import directory, is_address, join
+from momlint.model.topology.load import LoadedTopology, Reject, section_place
+from momlint.readers.inputs.deployment import parts_of
+from momlint.readers.inputs.discovery.discover import discover
+from momlint.readers.inputs.environment import described_together
+from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
+from momlint.readers.inputs.model import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package, Workspace
+from momlint.readers.inputs.topology_files.description import documents_of, workspace_of
+from momlint.readers.inputs.topology_files.facts import declared_hosts, declared_name, hosts_for_clients
+
+_RELATIVE = "the path is relative to this file"
+_MAX_LISTED = 30
+_DEPLOYMENTS: Parsed[list[Deployment]] = Parsed()
+
+
+class _NotFound(Exception):
+    """The value of ``deployment`` selects no single deployment."""
+
+    def __init__(self, message: str, help_: str) -> None:
+        super().__init__(message)
+        self.message, self.help = message, help_
+
+
+def named_by(file: str, workspace: Workspace) -> list[Deployment]:
+    """Return the deployment of each document of a file. Return none unless every document has one."""
+    documents = [loader.loaded for loader in documents_of(file, workspace)]
+    models = (loaded.checked[0].model for loaded in documents)
+    if not all(model and model.deployment for model in models):
+        return []
+    try:
+        return [_find(loaded, workspace) for loaded in documents]
+    except _NotFound:
+        return []  # The file stays a unit of its own, and `explain_failure` reports the reason.
+
+
+def explain_failure(loaded: LoadedTopology, reject: Reject, workspace: Workspace) -> None:
+    """Report why `named_by` found nothing for a document that has ``deployment``."""
+    place = section_place(0, "deployment", "value")
+    try:
+        _find(loaded, workspace)
+    except _NotFound as error:
+        reject(place, error.message, error.help)
+    else:
+        reject(place, phrase("deployment-not-in-each-document"), "correct that document, or move it to its own file")
+
+
+def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
+    """Return the deployment that a topology file names, with the topology's own files added.
+
+    Raise `_NotFound` unless the file describes exactly one environment.
+    """
+    model, file = loaded.checked[0].model, loaded.source.file
+    assert model is not None
+    assert model.deployment is not None
+    value = model.deployment
+    written, name = (value, None) if isinstance(value, str) else (value.path, value.name)
+    workspace = workspace_of(file, workspace)
+    deployments = _joined_by_hosts(_search(written, loaded, workspace), loaded, workspace)
+    if not deployments:
+        raise _NotFound(phrase("no-deployment-at-path", path=written), "`momlint inspect` shows what a folder holds")
+    names = listed([deployment.name for deployment in deployments], _MAX_LISTED)
+    deployed = [deployment for deployment in deployments if not deployment.is_test_data]
+    selected = (deployed or deployments) if name is None else deployments_named(name, deployments)
+    if not selected:
+        raise _NotFound(phrase("no-such-deployment", name=name, path=written, names=names), "correct `name`")
+    if name is not None and not selected[0].has_only_servers:
+        # The name of `kafka/prod` is its path if `rabbitmq/prod` has taken `prod`.
+        clusters = [other for other in deployments if other.has_only_servers and other not in selected]
+        selected = [*selected, *deployments_named(name, clusters)]
+    described = described_together(selected, loaded.checked, workspace)
+    if not described:
+        message = phrase("several-deployments", path=written, count=len(deployments), names=names)
+        help_ = "select one with `deployment: {path: …, name: …}`; if they should be linked, check their addresses"
+        raise _NotFound(message, help_)
+    deployment = reduce(_merged, described)
+    if len(described) > 1:
+        deployment = deployment._replace(name=name or os.path.basename(os.path.abspath(join(directory(file), written))))
+    files = (*deployment.files, *(source.file for source in loaded.sources))
+    return deployment._replace(
+        files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index), is_test_data=False
+    )
+
+
+def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[Deployment]:
+    """Return the deployments at a path that a topology file names."""
+    path = join(directory(loaded.source.file), written) or os.curdir
+    if is_address(path):
+        raise _NotFound(phrase("deployment-is-url", path=written), _RELATIVE)
+    try:
+        loaded.access.check(path)
+        os.stat(path)
+    except Refused as error:
+        raise _NotFound(phrase("unreadable-file", file=written, why=error.strerror), error.help) from error
+    except OSError as error:
+        raise _NotFound(
+            phrase("unreadable-file", file=written, why=(error.strerror or "").lower()), _RELATIVE
+        ) from error
+    except ValueError as error:
+        raise _NotFound(phrase("not-a-path", path=written), _RELATIVE) from error
+    path = os.path.normpath(path)
+    if path == "-":  # A file with this name is not standard input.
+        path = os.path.join(os.curdir, path)
+    if workspace.contents and not os.path.lexists(loaded.source.file):
+        # No search finds a draft, so its text must not make the folder count as changed.
+        others = {file: data for file, data in workspace.contents.items() if file != real_path(loaded.source.file)}
+        workspace = workspace._replace(contents=others)
+    try:
+        return deployments_at(path, workspace, hosts_for_clients(loaded.checked))
+    except OSError as error:
+        raise _NotFound(phrase("unreadable-file", file=written, why=error), "exclude what cannot be read") from error
+
+
+def deployments_at(path: str, workspace: Workspace, hosts: DeclaredHosts = frozenset()) -> list[Deployment]:
+    """Return the deployments in a folder or file, as if it had no manifests. Raise `OSError` if the search fails."""
+    # Each document of a topology file, and each draft of `init`, asks for the same folder.
+    if (known := _DEPLOYMENTS.get((path, hosts), workspace)) is not None:
+        return known
+    found = discover(
+        [path], workspace.excludes, most=workspace.max_bytes, gitignore=workspace.gitignore, root=workspace.root
+    )
+    if found.failures and found.kinds:
+        raise OSError(found.failures[0])
+    deployments = deployments_to_describe(dict(sorted(found.kinds.items())), workspace, hosts)
+    _DEPLOYMENTS.put((path, hosts), workspace, deployments)
+    return deployments
+
+
+def _joined_by_hosts(
+    deployments: Sequence[Deployment], loaded: LoadedTopology, workspace: Workspace
+) -> Sequence[Deployment]:
+    """Merge the deployments that the ``hosts`` of a topology file connect."""
+    hosts = declared_hosts(loaded.checked)
+    if len(deployments) < 2 or not hosts:
+        return deployments
+    owners: dict[str, set[int]] = defaultdict(set)
+    for number, deployment in enumerate(deployments):
+        for name in (name for part in parts_of(deployment, workspace) for name in part.configured):
+            owners[name].add(number)
+    edges = []
+    for number, deployment in enumerate(deployments):
+        for (_, host, port), _ in deployment.peers:
+            targets = owners.get(declared_name(hosts, host, port) or "", ())
+            if len(targets) == 1:
+                edges.append((number, min(targets)))
+    return [
+        reduce(_merged, (deployments[number] for number in sorted(group)))
+        for group in connected(range(len(deployments)), edges)
+    ]
+
+
+def _merged(first: Deployment, second: Deployment) -> Deployment:
+    return Deployment(
+        first.name,
+        files=(*first.files, *second.files),
+        loose=(*first.loose, *second.loose),
+        packages=(*first.packages, *second.packages),
+        unread=tuple(dict.fromkeys((*first.unread, *second.unread))),
+        peers=(*first.peers, *second.peers),
+        former_names=(*first.former_names, *second.former_names),
+        router_groups=(*first.router_groups, *second.router_groups),
+        aliases=first.aliases,
+        cluster_peers=(*first.cluster_peers, *second.cluster_peers),
+        server_files=first.server_files | second.server_files,
+        clients=_merged_clients([*first.clients, *second.clients]),
+        unloaded=(*first.unloaded, *second.unloaded),
+        census=tuple(dict.fromkeys((*first.census, *second.census))),
+        workload_names=first.workload_names,
+    )
+
+
+def _merged_clients(
+    clients: Sequence[tuple[Package, Sequence[DeployedClient]]],
+) -> tuple[tuple[Package, tuple[DeployedClient, ...]], ...]:
+    """List each client once, with the brokers that it reaches in any of the deployments."""
+    merged: dict[Package, dict[str, DeployedClient]] = defaultdict(dict)
+    for package, package_clients in clients:
+        for client in package_clients:
+            known = merged[package].get(client.id, client)
+            merged[package][client.id] = known._replace(reaches=tuple(dict.fromkeys((*known.reaches, *client.reaches))))
+    return tuple((package, tuple(by_id.values())) for package, by_id in merged.items())

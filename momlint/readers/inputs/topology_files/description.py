@@ -1,0 +1,207 @@
+"""Combines a deployment with the topology file that describes it, through its ``deployment`` key.
+
+A deployment may consist of several unconnected topologies, its *parts*. Each part gets its *share* of the file: the
+entries that name its brokers.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.base.phrasing import phrase
+from momlint.base.read_cache import Parsed
+from momlint.findings import Draft
+from momlint.model.network.lowering import Lowered
+from momlint.model.network.peers import ManifestSettings, PeerKey, Resolution
+from momlint.model.topology.load import LoadedTopology, Loader, read_documents
+from momlint.model.topology.requirements.dividing import CandidateTopology, divide
+from momlint.model.topology.requirements.plain_clients import with_client_items
+from momlint.model.topology.validation.validate import ValidatedDocument, changed
+from momlint.readers.inputs.joining import DeploymentPart
+from momlint.readers.inputs.model import DocumentRef, Workspace
+from momlint.readers.inputs.topology_files.facts import Facts, broker_entries, read_facts
+from momlint.readers.inputs.topology_files.manifest import settings_of
+from momlint.source.readers import read_any
+
+#: The keys of a broker that `momlint.readers.inputs.topology_files.facts` handles.
+_FACTS = frozenset({"hosts", "version", "config", "kind"})
+#: The keys that only add checks to a bridged deployment.
+_REQUIREMENTS = frozenset(
+    {
+        "momlint",
+        "name",
+        "deployment",
+        "include",
+        "ignore",
+        "brokers",
+        "topics",
+        "groups",
+        "specs",
+        "failures",
+        "changes",
+    }
+)
+_DOCUMENTS: Parsed[list[Loader]] = Parsed()
+
+
+def documents_of(file: str, workspace: Workspace) -> list[Loader]:
+    """Read the documents of a topology file. Raise `OSError` if it cannot be read."""
+    access = workspace.topology_access(file)
+    if (documents := _DOCUMENTS.get(file, workspace)) is None:
+        documents = read_documents(read_any(access.read(file), file), access)
+        _DOCUMENTS.put(file, workspace, documents)
+    return documents
+
+
+def workspace_of(file: str, workspace: Workspace) -> Workspace:
+    """Return the workspace for the deployment of a topology file, which may use all files below the file's folder."""
+    return workspace.searching(os.path.dirname(file) or os.curdir)
+
+
+def _strings(value: object) -> Iterator[str]:
+    """Yield the strings in a part of a topology file's model, including the keys of its mappings."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict):
+        yield from _strings([*value, *value.values()])
+    elif isinstance(value, list):
+        for element in value:
+            yield from _strings(element)
+    else:
+        for attribute in getattr(value, "__dict__", {}).values():
+            yield from _strings(attribute)
+
+
+class Share(NamedTuple):
+    """One topology of a deployment, and the parts of the describing documents that concern it, if there are any."""
+
+    joined: Lowered
+    documents: Sequence[ValidatedDocument] | None
+
+
+class Description:
+    """The document that describes a deployment. With `facts_only`, only ``hosts`` and ``version`` take effect."""
+
+    def __init__(self, document: DocumentRef, workspace: Workspace, *, facts_only: bool) -> None:
+        """Read the document. Raise `OSError` if that fails."""
+        documents = documents_of(document.file, workspace)
+        if document.number >= len(documents):
+            raise OSError(phrase("changed-while-read"))
+        self.loader = documents[document.number]
+        self.workspace = workspace_of(document.file, workspace)
+        self._documents = self.loader.checked
+        self._facts_only = facts_only
+        self._facts = Facts()
+        self._conflicts: list[Draft] = []
+        #: Whether the document changes the checks that run without it. `shares` sets this.
+        self.may_hide_findings = False
+
+    @property
+    def has_facts(self) -> bool:
+        """Return whether the document has entries under ``brokers``."""
+        return any(broker_entries(self._documents))
+
+    @property
+    def written(self) -> str:
+        """Return the keys and values that may refer to brokers, as one text."""
+        sections = (item for checked in self._documents if checked.model for item in vars(checked.model).items())
+        return " ".join(_strings([value for key, value in sections if key not in ("name", "deployment")]))
+
+    def read_facts(self, parts: Sequence[DeploymentPart], peers: Sequence[tuple[PeerKey, Resolution]]) -> Facts:
+        """Return the facts in ``brokers`` about the brokers of `parts`, and keep them for `shares`."""
+        self._facts = read_facts(self.loader.loaded, parts, peers)
+        return self._facts
+
+    def shares(self, parts: Sequence[DeploymentPart], workloads: Collection[str] = ()) -> list[Share]:
+        """Build the topology of each part with the settings that apply to it.
+
+        Parts that one requirement spans are merged. A requirement may name one of the `workloads` whose address is
+        unknown.
+        """
+        if self._facts_only or not parts:
+            settings = ManifestSettings(external=frozenset(self._facts.others))
+            return [Share(part.joined_with(settings), None) for part in parts]
+        names = {name for part in parts for name in part.names}.union(self._facts.others)
+        linkable = {name for part in parts if not part.has_only_servers for name in part.names}
+        scopes = linkable.union(self._facts.others), names
+        expanded = self.loader.without_selectors([replace(checked, drafts=[]) for checked in self._documents], scopes)
+        self._conflicts = [draft for checked in expanded for draft in checked.drafts]
+        clients = {hop.client for part in parts for hop in part.joined.client_hops}
+        # A client with a qualified name, such as `prod/api`, must be named in full.
+        clients |= {*workloads} - {word for client in clients for word in re.split("[/.:]", client)}
+        # A plain name that a broker has too means the broker.
+        declared = (name for checked in expanded if checked.model for name in checked.model.brokers or ())
+        clients.difference_update(names, declared, *(part.joined.names.aliases for part in parts))
+        documents = [with_client_items(self._without_facts(checked, parts[0]), clients) for checked in expanded]
+        if len(parts) == 1:
+            return [self._share(parts[0], documents)]
+        candidates = [
+            CandidateTopology(
+                names=part.names - (part.configured.keys() & self._facts.others),
+                routed=part.joined.routed,
+                clusters=part.joined.clusters,
+                client_hops=part.joined.client_hops,
+                deployed=part.joined.names,
+                can_link=not part.has_only_servers,
+            )
+            for part in parts
+        ]
+        division = divide(documents, candidates)
+        self._conflicts += division.conflicts
+        shares = []
+        for numbers, own_documents in division.groups:
+            brokers = [broker for number in numbers for broker in parts[number].brokers]
+            part = parts[numbers[0]] if len(numbers) == 1 else replace(parts[numbers[0]], brokers=brokers)
+            self.may_hide_findings |= len(numbers) > 1
+            shares.append(Share(part.joined, None) if own_documents is None else self._share(part, own_documents))
+        return shares
+
+    def entry(self, index: int) -> LoadedTopology:
+        """Return the document's own files and mistakes, as an entry without a topology."""
+        loaded = self.loader.loaded
+        drafts = [*self._facts.drafts, *self._conflicts]
+        problems = [] if self._facts_only else [*self.loader.problems(), *map(loaded.problem, drafts)]
+        return replace(loaded, index=index, problems=problems)
+
+    def _without_facts(self, checked: ValidatedDocument, part: DeploymentPart) -> ValidatedDocument:
+        """Remove what the deployment has absorbed. A broker keeps its location unless the file adds attributes."""
+        if checked.model is None:
+            return replace(checked, drafts=[])
+        brokers = {}
+        for _, name, entry in broker_entries([checked]):
+            if name in self._facts.others:
+                is_external = entry is not None and entry.external and part.assumption != "external-subscribers"
+                brokers[name] = entry and changed(entry, config=None, hosts=None, version=None, external=is_external)
+            elif entry is not None and entry.model_fields_set - _FACTS:
+                brokers[name] = changed(entry, config=None, hosts=None, version=None)
+                self.may_hide_findings = True
+        return replace(checked, model=changed(checked.model, brokers=brokers or None), drafts=[])
+
+    def _share(self, part: DeploymentPart, documents: Sequence[ValidatedDocument]) -> Share:
+        """Join a part's brokers again with the settings of its `documents`, and update `may_hide_findings`."""
+        entries = {name: entry for _, name, entry in broker_entries(documents)}
+        others = tuple(name for name in self._facts.others if name in entries)
+        prefixes = {
+            node.broker: entry.prefix
+            for name, entry in entries.items()
+            if entry is not None and entry.prefix is not None
+            for node in part.configured.get(name, ())
+        }
+        settings = settings_of(documents, others, prefixes, part.joined.client_hops)
+        joined = part.joined_with(settings._replace(external=frozenset(others)))
+        keys = {key for checked in documents if checked.model for key in checked.model.model_fields_set}
+        self.may_hide_findings |= joined.routed or not keys <= _REQUIREMENTS or _differs(joined, part.joined)
+        return Share(joined, documents)
+
+
+def _differs(described: Lowered, plain: Lowered) -> bool:
+    """Return whether a reader adapted its links or its own checks to the declared subscribers."""
+    after, before = (
+        {(problem.code, problem.file, problem.span) for problem in joined.problems} for joined in (described, plain)
+    )
+    routes, plain_routes = ([link.route for link in joined.network.all_links()] for joined in (described, plain))
+    return not before <= after or routes != plain_routes

@@ -1,0 +1,200 @@
+"""Applies the ``brokers`` section of a topology file to the brokers that momlint found.
+
+The section states *facts* that the configuration files do not show: the ``hosts`` at which a broker runs, and its
+``version``. A broker is *configured* if the deployment has its configuration, and *implied* if only the address in
+another broker's link mentions it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from momlint.base.phrasing import phrase
+from momlint.base.read_cache import real_path
+from momlint.base.versions import Version
+from momlint.findings import Draft, Place
+from momlint.model.network.addresses import read_address
+from momlint.model.network.locations import TOP
+from momlint.model.network.model import NodeId
+from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.topology.load import LoadedTopology, broker_key_place, version_place
+from momlint.model.topology.validation.nearest import broker_hint
+from momlint.model.topology.validation.validate import ValidatedDocument
+from momlint.readers.inputs.joining import DeploymentPart
+from momlint.readers.inputs.model import DeclaredHosts, DeployedClient
+from momlint.readers.inputs.overview import config_paths
+from momlint.readers.inputs.topology_files.manifest import read_version
+from momlint.readers.products.registry import is_cluster_server
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import BrokerEntry
+
+#: The broker name for each host and port. A port of None matches any port.
+Hosts: TypeAlias = dict[tuple[str, int | None], str]
+#: The resolutions that only guess, so that a broker which is named like the host wins.
+_GUESSES = ("external", "similar", "service")
+
+
+class Facts(NamedTuple):
+    """What a topology file adds to a deployment.
+
+    `versions` is keyed by broker id. `others` names the brokers that the file declares and the deployment does not
+    configure. `drafts` are the mistakes in the section.
+    """
+
+    peers: tuple[tuple[PeerKey, Resolution], ...] = ()
+    versions: Mapping[str, Version] = {}
+    others: tuple[str, ...] = ()
+    drafts: Sequence[Draft] = ()
+    #: The ids of the configured brokers at each address under ``hosts``.
+    hosts: Mapping[tuple[str, int | None], tuple[str, ...]] = {}
+
+    def applied_to(self, client: DeployedClient) -> DeployedClient:
+        """Return a client whose declared addresses lead to their brokers."""
+
+        def resolved(key: PeerKey | None, resolution: Resolution) -> Resolution:
+            if not key:
+                return resolution
+            _, host, port = key
+            ids = self.hosts.get((host, port)) or self.hosts.get((host, None))
+            if not ids or (resolution.kind == "found" and resolution.targets[0] in ids):
+                return resolution
+            return Resolution("found", ids[:1])
+
+        return client._replace(
+            reaches=tuple((session, key, resolved(key, resolution)) for session, key, resolution in client.reaches)
+        )
+
+
+def broker_entries(documents: Sequence[ValidatedDocument]) -> Iterator[tuple[int, str, BrokerEntry | None]]:
+    """Yield the document number, name and attributes of each entry of ``brokers``."""
+    for number, checked in enumerate(documents):
+        if checked.model and checked.model.brokers:
+            for name, entry in checked.model.brokers.items():
+                yield number, name, entry
+
+
+def declared_hosts(documents: Sequence[ValidatedDocument]) -> Hosts:
+    """Return the addresses that ``hosts`` lists."""
+    hosts: Hosts = {}
+    for _, name, entry in broker_entries(documents):
+        if entry and entry.hosts:
+            for host in entry.hosts:
+                address = read_address(host, TOP)
+                hosts[address.host, address.port] = name
+    return hosts
+
+
+def hosts_for_clients(documents: Sequence[ValidatedDocument]) -> DeclaredHosts:
+    """Return the addresses that ``hosts`` lists, each with whether its broker is external."""
+    external = {name for _, name, entry in broker_entries(documents) if entry and entry.external}
+    return frozenset((host, port, name in external) for (host, port), name in declared_hosts(documents).items())
+
+
+def declared_name(hosts: Hosts, host: str, port: int | None) -> str | None:
+    """Return the name of the broker that is declared at an address, or None."""
+    return hosts.get((host, port)) or hosts.get((host, None))
+
+
+def read_facts(
+    loaded: LoadedTopology, parts: Sequence[DeploymentPart], peers: Sequence[tuple[PeerKey, Resolution]]
+) -> Facts:
+    """Match the entries of ``brokers`` to the brokers of `parts`, by name or in a manifest by ``config``."""
+    configured = _configured(loaded, parts)
+    implied = {name for part in parts for name in part.names} - configured.keys()
+    linking = {broker.id for part in parts for broker in part.brokers if not is_cluster_server(broker.kind)}
+    for _, name, entry in broker_entries(loaded.checked):
+        # A pipeline's target counts as external, even if the deployment has a cluster of that name.
+        if (
+            entry
+            and entry.external
+            and linking
+            and linking.isdisjoint(node.broker for node in configured.get(name, ()))
+        ):
+            configured.pop(name, None)
+    routers = {name for part in parts if part.joined.routed for name in part.configured}
+    hosts = declared_hosts(loaded.checked)
+    versions: dict[str, Version] = {}
+    others: list[str] = []
+    drafts: list[Draft] = []
+
+    def reject(place: Place, message: str, help_: str) -> None:
+        drafts.append(Draft("MOM102", place, message, help_))
+
+    # Validate each entry, and collect the versions and the brokers that run elsewhere.
+    for number, name, entry in broker_entries(loaded.checked):
+        # An unknown broker is reported below, so its keys are not validated.
+        if entry is not None and (entry.external or name in configured or name in implied):
+            for key, message in _misplaced(name, entry, is_configured=name in configured, is_router=name in routers):
+                reject(broker_key_place(number, name, key), message, f"remove `{key}`")
+            version = read_version(entry.version, version_place(number, name), reject, "the topology file")
+            versions.update({node.broker: version for node in configured.get(name, ()) if version.numbers})
+        # The deployment already has this broker. An implied broker with `hosts` counts as running elsewhere.
+        if name in configured or (name in implied and not (entry and entry.hosts)):
+            continue
+        others.append(name)
+        if name in implied:
+            address = read_address(name, TOP)
+            hosts.setdefault((address.host, address.port), name)
+        elif entry is not None and entry.config:
+            reject(
+                broker_key_place(number, name, "config"),
+                phrase("key-with-deployment", key="config"),
+                "remove `config`",
+            )
+        elif entry is None or not entry.external:
+            message = phrase("broker-not-in-deployment", name=name, hint=broker_hint(name, [*configured, *implied]))
+            help_ = "`momlint inspect` lists the brokers; add `external: true` to a broker that runs elsewhere"
+            drafts.append(Draft("MOM104", broker_key_place(number, name), message, help_))
+    # Resolve each address again with the declared hosts and names.
+    by_label = {name.lower(): name for name in (*others, *config_paths(loaded))}
+    families = {broker.id: broker.family for part in reversed(parts) for broker in part.brokers}
+
+    def resolved(key: PeerKey, resolution: Resolution) -> Resolution:
+        source, host, port = key
+        name = declared_name(hosts, host, port)
+        if name is None and resolution.kind in _GUESSES:
+            name = by_label.get(host) or by_label.get(host.partition(".")[0])
+        if name is None:
+            return resolution
+        servers = tuple(node.broker for node in configured.get(name, ()) if not node.key and node.broker in linking)
+        if not servers:
+            return Resolution("declared", (name,), path=resolution.path if resolution.kind == "external" else None)
+        if resolution.kind in ("found", "foreign") and not {*servers}.isdisjoint(resolution.targets):
+            return resolution
+        return Resolution("found" if families[source].connects_to(families[servers[0]]) else "foreign", servers[:1])
+
+    ids = {address: tuple(node.broker for node in configured.get(name, ())) for address, name in hosts.items()}
+    return Facts(
+        tuple((key, resolved(key, resolution)) for key, resolution in peers), versions, tuple(others), drafts, ids
+    )
+
+
+def _configured(loaded: LoadedTopology, parts: Sequence[DeploymentPart]) -> dict[str, list[NodeId]]:
+    """Return the nodes that each name may stand for."""
+    nodes: dict[str, list[NodeId]] = defaultdict(list)
+    if (model := loaded.checked[0].model) is not None and model.deployment is not None:
+        for part in parts:
+            for name, own_nodes in part.configured.items():
+                nodes[name] += own_nodes
+        return dict(nodes)
+    names = {path: name for name, path in config_paths(loaded).items()}
+    for broker in (broker for part in parts for broker in part.brokers if broker.has_config):
+        if (path := real_path(broker.file)) in names:
+            nodes[names[path]].append(NodeId(broker.id, ""))
+    return dict(nodes)
+
+
+def _misplaced(name: str, entry: BrokerEntry, *, is_configured: bool, is_router: bool) -> Iterator[tuple[str, str]]:
+    """Yield each key of a broker that cannot apply, with a message."""
+    for key in ("config", "kind"):
+        if getattr(entry, key) is not None:
+            yield key, phrase("key-with-deployment", key=key)
+    if is_configured and entry.external:
+        yield "external", phrase("broker-not-external", name=name)
+    if not is_configured and entry.version is not None:
+        yield "version", phrase("version-without-config", name=name)
+    if is_router and entry.version is not None:
+        yield "version", phrase("idle-key", key="version", why=phrase("routers-have-no-versions"))

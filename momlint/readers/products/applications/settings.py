@@ -1,0 +1,151 @@
+"""Defines one setting of a client, whether it comes from a variable, a flag or a file."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+from momlint.model.facts.clients import ClientProtocol
+from momlint.readers.formats.model import Service
+from momlint.readers.products.applications.keys import SettingKey, read_key
+from momlint.source.origin import Sourced
+from momlint.source.template_variables import unknown_names
+from momlint.source.values import YAML_BOOLEANS
+
+UNKNOWN: Final = "${unknown}"
+#: The `document` of a flag.
+COMMAND: Final = "command"
+REWRITTEN: Final = "a build step changes the file"
+_REWRITING: Final = re.compile(r"\b(?:sed|envsubst|cp|mv|rm|jq|yq|echo) ")
+#: A longer value is a certificate or a document.
+_MAX_LENGTH: Final = 4_000
+_MAX_KEY_LENGTH: Final = 300
+_SWITCHES: Final = {**YAML_BOOLEANS, "1": True, "0": False}
+
+
+class Binding(Enum):
+    """What the application's framework does with a setting."""
+
+    UNKNOWN = auto()
+    #: No rule of the framework reads the variable, so only the application's code can.
+    STRAY = auto()
+    #: The application's own file declares the key.
+    DECLARED = auto()
+    #: The framework gives the value to the client.
+    BOUND = auto()
+    #: Likewise, and it wins over a more general key from any source.
+    SPECIFIC = auto()
+    #: No source has the key, and the framework supplies this value.
+    DEFAULT = auto()
+
+
+class RefusedSetting(NamedTuple):
+    """A file or a value that the application cannot use. Without a `protocol`, it stops every connection."""
+
+    at: Sourced
+    why: str
+    advice: str
+    doubt: str = ""
+    protocol: ClientProtocol | None = None
+    #: Whether the connection is still checked, because the fault may only concern a name or a login.
+    may_connect: bool = False
+    is_secret: bool = False
+
+
+class ClientSetting(NamedTuple):
+    """A key and its value. `document` names the file or the merged files, and is empty for a variable."""
+
+    key: SettingKey
+    value: Sourced
+    document: str = ""
+    #: Whether the value comes with the application's source. What the deployment sets takes precedence.
+    is_built_in: bool = False
+    #: What may keep the application from using the value, as a clause that follows "unless".
+    doubt: str = ""
+    #: Whether a known precedence shows that nothing overrides the value.
+    is_final: bool = False
+    #: The key as it is written.
+    name: str = ""
+    binding: Binding = Binding.UNKNOWN
+
+    @property
+    def text(self) -> str:
+        """Return the value without surrounding spaces."""
+        return self.value.value.strip()
+
+    @property
+    def known(self) -> str | None:
+        """Return the value, or None if it has a placeholder."""
+        return None if unknown_names(self.text) else self.text
+
+    @property
+    def is_literal(self) -> bool:
+        """Return whether the value is written without a variable, whose default it might be."""
+        start, end = self.value.span
+        return not any("$" in line for line in self.value.text.lines[start.line - 1 : end.line])
+
+    @property
+    def is_on(self) -> bool | None:
+        """Return the value as a boolean, or None if it is not one."""
+        return _SWITCHES.get(self.text.lower())
+
+
+class ContainerSettings(NamedTuple):
+    """The settings of a container, and the names of the files that may hold some."""
+
+    settings: Sequence[ClientSetting] = ()
+    files: Sequence[str] = ()
+    refused: Sequence[RefusedSetting] = ()
+
+
+class Launch(NamedTuple):
+    """How an application is started. `system_properties` are the ``-Dkey=value`` options of a JVM."""
+
+    service: Service
+    flags: Mapping[str, Sourced]
+    system_properties: Mapping[str, Sourced]
+    #: The values of ``--var``.
+    overrides: Mapping[str, str]
+
+    @property
+    def environment(self) -> Mapping[str, Sourced]:
+        """Return the container's variables."""
+        return self.service.container.environment
+
+    @property
+    def is_complete(self) -> bool:
+        """Return whether all variables are known. Kubernetes lists a missing ``envFrom`` source as ``*``."""
+        return self.service.environment_known and "*" not in self.environment
+
+    @property
+    def command(self) -> str:
+        """Return the entrypoint and the command as one text."""
+        container = self.service.container
+        return " ".join(word.value for word in (*container.entrypoint, *container.command))
+
+    def may_rewrite(self, name: str) -> bool:
+        """Return whether a command in the Dockerfile may change a file whose name contains `name`."""
+        build = self.service.built_from
+        lines = re.split(r"&&|(?<!\\)\r?\n", build.instructions) if build else ()
+        return any(name in line and _REWRITING.search(line) for line in lines)
+
+
+def settings_in(values: Mapping[str, Sourced], document: str) -> list[ClientSetting]:
+    """Return values as settings. A very long value becomes unknown."""
+    return [
+        ClientSetting(
+            read_key(name),
+            value if len(value.value) <= _MAX_LENGTH else value._replace(value=UNKNOWN),
+            document,
+            name=name,
+        )
+        for name, value in values.items()
+        if len(name) <= _MAX_KEY_LENGTH
+    ]
+
+
+def by_key(settings: Iterable[ClientSetting]) -> dict[str, ClientSetting]:
+    """Return the last setting of each key, by the key without separators."""
+    return {setting.key.flat: setting for setting in settings}

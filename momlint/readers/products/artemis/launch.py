@@ -1,0 +1,168 @@
+"""Finds the configuration of an ActiveMQ Artemis container.
+
+The ``broker.xml`` is a mounted file, the variable ``BROKER_XML``, or the file that the image creates on its first
+start. Files of broker properties, and then ``-Dbrokerconfig.`` system properties, are applied on top of it.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from typing import Final
+
+from momlint.base.phrasing import phrase
+from momlint.model.facts.choices import Isolation
+from momlint.readers.formats.containers import Container
+from momlint.readers.products.artemis import ARTEMIS, OUTLINE, is_properties
+from momlint.readers.products.artemis.create_options import CLUSTERED
+from momlint.readers.products.artemis.image import has_own_store, is_stock, loading_prerequisite
+from momlint.readers.products.artemis.image_cluster import created_config, stock_journal
+from momlint.readers.products.artemis.instance import instance_configs, report_replacements
+from momlint.readers.products.artemis.model import ArtemisServer
+from momlint.readers.products.artemis.reader import read_layers
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.container_files import may_share_volume
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.script_launch import LaunchSignature, ScriptLaunch
+from momlint.source.files import File
+from momlint.source.generated import TextBuilder, embedded
+from momlint.source.template_variables import unknown_names
+from momlint.source.values import Scalar
+
+_SIGNATURE: Final = LaunchSignature(
+    # Other projects also publish an image named `artemis`, so `launch` checks the publisher of that name.
+    image=r"activemq-artemis|artemis-(?:broker|adoptopenjdk|centos|debian|ubuntu|alpine)|amq-broker|arkmq-org-broker",
+    server=r"""\bartemis(?:["']?\s+run|-service (?:re)?start)\b""",
+    client=r"(?:^|\bartemis\s+)(?:producer|consumer|browser|queue|address|check|perf|transfer|shell)\b",
+    config=r"broker\.xml",
+    folder=r"(?:/(?:opt|usr|var|home)(?:/[^/\s]+)*)?/[\w.-]*(?:artemis|broker|amq)[\w.-]*/(?:etc(?:-override)?|conf)",
+)
+#: Files that some images merge into ``broker.xml`` or apply to it.
+_PATCH: Final = re.compile(r"/etc-override/(?:broker-[^/]*\.xml|[^/]*\.xslt)$")
+#: The images that read ``BROKER_XML``, and the comment that makes them skip it.
+_INLINE_IMAGE: Final = re.compile("amq|artemis-broker|arkmq")
+_DISABLED: Final = "<!-- Remove this tag to enable custom configuration -->"
+#: Starts the Java system properties that are broker properties.
+_SYSTEM: Final = "brokerconfig."
+#: Finds a routing property that is not a system property.
+_ROUTING: Final = re.compile(
+    r"(?<!-Dbrokerconfig\.)\b(?:AMQPConnections|(?:bridge|cluster|federation|divert|connector)Configurations)\."
+)
+#: The ports of the acceptors that ``artemis create`` writes, and the arguments that may change them.
+_STOCK_PORTS: Final = (61616, 5672, 61613, 5445, 1883)
+_PORT_ARGUMENT: Final = re.compile(r"port\b|acceptor|--etc\b|\$")
+
+
+def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None:
+    """Read the broker that a container runs, or return None if it does not run Artemis."""
+    is_official = re.search(r"(?:^|/)apache/artemis(?:$|[:@])", container.image)
+    has_config = "artemis" in container.image and any(
+        path.endswith(("/broker.xml", "/broker.properties")) for path in container.paths
+    )
+    signature = _SIGNATURE._replace(image="artemis") if is_official or has_config else _SIGNATURE
+    if "amq" in container.image_name and "AMQ_CLUSTERED" in container.environment:
+        signature = signature._replace(image="amq")  # A custom build of an AMQ Broker image.
+    startup = ScriptLaunch(ARTEMIS._replace(suffixes=(".xml",)), signature, container, context)
+    # The scale-down controller only starts temporary pods that drain a removed broker.
+    if "scaledown" in container.image_name or not startup.runs_product():
+        return None
+
+    # Collect the layers of the configuration. `origins` maps generated files back to their source.
+    named = startup.search(r"""--broker[ =](?:file:)?([^\s"';]+)""")
+    # The images copy `etc-override` over `etc` when they create the broker.
+    standard = sorted(startup.standard_paths(), key=lambda path: "etc-override" not in path)
+    file = startup.config(named, [*instance_configs(startup), *standard])
+    if file is not None and OUTLINE.encode() in file.data:
+        report_replacements(startup)
+    origins = {}
+    if (inline := startup.variable("BROKER_XML")) and _is_inline_config(inline.value, container):
+        name = f"{context.id}/BROKER_XML"
+        file, origins[name] = embedded(name, Scalar.of(inline))
+    files = _property_files(startup)
+    system = {
+        key.removeprefix(_SYSTEM): setting for key, setting in startup.properties.items() if key.startswith(_SYSTEM)
+    }
+    has_config = file is not None or bool(files)
+    created = created_config(startup) if file is None else None
+    if created:
+        builder = TextBuilder(Scalar.of(created))
+        builder.add(created.value, Scalar.of(created))
+        name = f"{context.id}/broker.xml"
+        file, origins[name] = builder.build(name)
+
+    # Read the layers, or else describe the image's default broker.
+    is_configured = file is not None or bool(files or system)
+    if is_configured:
+        # None selects the `broker.properties` next to the container's own `broker.xml`.
+        layers = None if has_config and not files else files
+        broker = read_layers(file, layers, system, startup.context, container)
+        broker.ports_known &= not created  # An image's start script may add acceptors.
+    else:
+        broker = startup.stock()
+        broker.settings = ArtemisServer(is_independent=has_own_store(container), replicas=container.member_names)
+    if is_stock(container) and file is not None and not origins:
+        broker.prerequisites.insert(0, loading_prerequisite(container, broker.nodes[0].at))
+    broker.origins.update(origins)
+    _report_unread(startup, broker, has_cluster=file is not None)
+    startup.finish(broker, has_config=has_config)
+    if not is_configured:
+        broker.settings_as(ArtemisServer).journal = stock_journal(startup, broker)
+        extra = startup.variable("EXTRA_ARGS")
+        may_move_ports = extra is not None and (_PORT_ARGUMENT.search(extra.value) or unknown_names(extra.value))
+        if is_stock(container) and broker.is_fully_read and not may_move_ports:
+            broker.listen_only_on(_STOCK_PORTS)
+    return broker
+
+
+def isolation(broker: BrokerBuilder, container: Container) -> Isolation | None:
+    """Describe replicas that have no cluster connection, no HA policy and no shared store."""
+    if broker.settings_as(ArtemisServer).has_shared_settings or may_share_volume(container):
+        return None
+    return Isolation("give them a `cluster-connection`")
+
+
+def _is_inline_config(text: str, container: Container) -> bool:
+    """Return whether the start script of an AMQ Broker or ArkMQ image writes this ``BROKER_XML`` to ``broker.xml``."""
+    return "<core" in text and _DISABLED not in text and _INLINE_IMAGE.search(container.image) is not None
+
+
+def _is_unread_inline(text: str, container: Container) -> bool:
+    """Return whether the effect of ``BROKER_XML`` is unknown. The start script skips a blank or disabled value."""
+    is_skipped = not text.strip() or (_DISABLED in text and _INLINE_IMAGE.search(container.image))
+    return not is_skipped and not _is_inline_config(text, container)
+
+
+def _property_files(startup: ScriptLaunch) -> list[File]:
+    """Return the files of broker properties in the order that the broker applies them."""
+    paths = sorted(startup.container.paths)
+    named = startup.search(r"""--properties[ =]([^\s"';]+)""") or startup.variable("ARTEMIS_PROPERTIES")
+    named = named or startup.properties.get("broker.properties")
+    if named is None:
+        standard = [
+            candidate for candidate in paths if re.fullmatch(rf"(?:{_SIGNATURE.folder})/broker\.properties", candidate)
+        ]
+        named = startup.container.service._replace(value=",".join(standard[:1]))
+    property_paths: list[str] = []
+    for path in filter(None, named.value.split(",")):
+        inside = [candidate for candidate in paths if posixpath.dirname(candidate) + "/" == path]
+        if inside:
+            property_paths += (candidate for candidate in inside if candidate.endswith((".properties", ".json")))
+        else:
+            property_paths.append(path)
+    return [file for path in dict.fromkeys(property_paths) if (file := startup.required(named._replace(value=path)))]
+
+
+def _report_unread(startup: ScriptLaunch, broker: BrokerBuilder, *, has_cluster: bool) -> None:
+    """Report the files and settings from which an image may generate more configuration."""
+    container, applied = startup.container, {name for name, _ in broker.texts}
+    for path in container.paths:
+        file = startup.optional(path) if path.endswith(".properties") else None
+        # The image may apply a patch, or a file of broker properties that momlint has not applied.
+        if _PATCH.search(path) or (file and file.name not in applied and is_properties(file.data)):
+            startup.gap(container.service, phrase("variable-not-applied", name=path))
+    for name, value in (*container.environment.items(), *(("", command) for command in startup.commands)):
+        is_clustered = CLUSTERED.search(value.value) or (name.endswith("_CLUSTERED") and value.value != "false")
+        is_unread = name == "BROKER_XML" and _is_unread_inline(value.value, container)
+        # Unread XML and routing properties may add links. A cluster switch counts only if no `broker.xml` was read.
+        if is_unread or _ROUTING.search(value.value) or (not has_cluster and is_clustered):
+            startup.gap(value, phrase("generated-connections"))

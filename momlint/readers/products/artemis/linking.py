@@ -1,0 +1,243 @@
+"""Completes the links that depend on several Artemis brokers. `link` runs once, after every broker has been read.
+
+The order of its phases matters, because each works on the routes that the earlier ones leave.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from momlint.base.phrasing import phrase
+from momlint.model.network.addresses import Address
+from momlint.model.network.broker import Broker
+from momlint.model.network.locations import At
+from momlint.model.network.model import End, NodeId, Route
+from momlint.model.network.peers import Linked, Peers
+from momlint.readers.products.artemis.attachments import attach_termini, find_termini
+from momlint.readers.products.artemis.bridges import report_undeclared
+from momlint.readers.products.artemis.clusters import Carried, link_clusters, report_unknown
+from momlint.readers.products.artemis.diverts import apply_diverts
+from momlint.readers.products.artemis.ends import ArtemisBrokers, blocked
+from momlint.readers.products.artemis.model import (
+    BY_AMQP,
+    BY_CLUSTER,
+    DISCOVERY,
+    STOCK_QUEUES,
+    AmqpPolicy,
+    ArtemisServer,
+    server_of,
+)
+from momlint.readers.products.artemis.pairs import Pairing
+from momlint.readers.products.artemis.prefixes import NOTHING
+from momlint.readers.products.artemis.queue_delivery import declare_queues, route_queues
+from momlint.readers.products.artemis.refusals import report_refusals
+from momlint.readers.products.artemis.routing_types import report_routing_types
+from momlint.readers.products.artemis.selectors import settle_selectors
+from momlint.readers.products.artemis.single_copy import hops_of, link_hops
+from momlint.readers.products.artemis.transfers import remove_transferred, report_created
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.discovery import Discovery
+from momlint.readers.products.journal_clusters import traffic
+from momlint.readers.products.linker import Linker
+from momlint.readers.products.support import support_of
+
+
+def link(members: Sequence[Broker], peers: Peers) -> Linked:
+    """Add the routes of clusters, mirrors and queue policies, and adjust the others to the brokers at their ends."""
+    linker = Linker(members, peers)
+    brokers, discovery = ArtemisBrokers(linker), Discovery(linker.brokers)
+    has_pairs = any(server.ha_policy for _, server in brokers)
+    declared = {broker.id: _declared_traffic(broker, server) for broker, server in brokers if has_pairs}
+    transferred = _settle_declared_routes(brokers, discovery)
+    _add_implied_routes(brokers, discovery)
+
+    # These steps need the complete routes.
+    report_undeclared(brokers)
+    report_created(brokers, transferred)
+    _record_pairing(brokers, declared)
+    _finish_routes(brokers)
+    return linker.build()
+
+
+def _settle_declared_routes(brokers: ArtemisBrokers, discovery: Discovery) -> list[tuple[BrokerBuilder, AmqpPolicy]]:
+    """Decide which declared routes run, where they lead and what they carry. Return what `report_created` needs."""
+    linker = brokers.linker
+    _stop_backups(brokers)
+    declare_queues(brokers)
+    transferred = remove_transferred(brokers)
+    find_termini(brokers, linker.requests)
+    for broker in linker.brokers:
+        _resolve(brokers, discovery, broker)
+        _skip_standby_routes(brokers, broker)
+        broker.routes = [
+            _without_anycast(brokers, broker, _without_reflection(brokers, broker, route)) for route in broker.routes
+        ]
+    report_refusals(brokers)
+    report_routing_types(brokers)
+    return transferred
+
+
+def _add_implied_routes(brokers: ArtemisBrokers, discovery: Discovery) -> None:
+    """Add the routes of clusters, mirrors and queue policies to the settled ones, and apply the diverts."""
+    hops = hops_of(brokers)
+    carried = link_clusters(brokers, discovery)
+    if hops:
+        link_hops(brokers, hops, carried)
+    _share_bridges(brokers, carried)
+    apply_diverts(brokers)
+
+
+def _finish_routes(brokers: ArtemisBrokers) -> None:
+    """Attach other products, and settle selectors and queues. The pairing must already be recorded."""
+    attach_termini(brokers, Pairing(brokers.linker.brokers).primaries)
+    settle_selectors(brokers)
+    route_queues(brokers)
+    brokers.change(lambda _, route: _in_one_file(route))
+
+
+def _in_one_file(route: Route) -> Route:
+    """Locate the filters of another file at the route, because a route and its filters must be in one file."""
+    filters = (entry if entry.at.text == route.at.text else entry._replace(at=route.at) for entry in route.filters)
+    return route._replace(filters=tuple(filters))
+
+
+def _declared(broker: BrokerBuilder, server: ArtemisServer) -> list[Route]:
+    mirrors = (route for route, _ in server.mirrors)
+    return [*broker.routes, *mirrors, *(policy.route for policy in server.queue_policies)]
+
+
+def _declared_traffic(broker: BrokerBuilder, server: ArtemisServer) -> dict[At, frozenset[object]]:
+    by_location: dict[At, frozenset[object]] = defaultdict(frozenset)
+    for route in _declared(broker, server):
+        by_location[route.at] |= {traffic(route)}
+    return dict(by_location)
+
+
+def _record_pairing(brokers: ArtemisBrokers, declared: Mapping[str, dict[At, frozenset[object]]]) -> None:
+    """Keep what `momlint.readers.products.artemis.pairs` needs. `declared` is empty if no broker has an HA policy."""
+    for id_, declared_traffic in declared.items():
+        broker = brokers.by_id[id_]
+        broker.settings = replace(
+            server_of(broker),
+            cluster_id=brokers.cluster_ids.get(id_, ""),
+            has_outside_seeds=id_ in brokers.with_outside_seeds,
+            traffic=declared_traffic,
+        )
+
+
+def _stop_backups(brokers: ArtemisBrokers) -> None:
+    """Remove the routes of backups, which start only after a failover. Report those that no primary has."""
+    active = {
+        traffic(route) for broker, server in brokers if server.backup is None for route in _declared(broker, server)
+    }
+    for broker, server in brokers:
+        if server.backup is None:
+            continue
+        if any(traffic(route) not in active for route in _declared(broker, server)):
+            help_ = "give the backup the same links as its primary, and check them together"
+            broker.incomplete(server.backup, phrase("backup-failover"), help_)
+        broker.routes, broker.nodes = [], broker.nodes[:1]
+        brokers.servers[broker.id] = replace(
+            server, mirrors=[], queue_policies=[], diverts=[], selectors=[], undeclared={}
+        )
+
+
+def _resolve(brokers: ArtemisBrokers, discovery: Discovery, broker: BrokerBuilder) -> None:
+    """Choose the broker that each route, mirror and queue policy connects to: the first one that is not a backup."""
+
+    def is_backup(address: Address) -> bool:
+        remote_broker = brokers.linker.broker_at(broker, address)
+        return remote_broker is not None and brokers.server(remote_broker.id).backup is not None
+
+    def resolved(route: Route) -> Route:
+        remote = route.remote
+        if not remote.addresses:
+            return route
+        if remote.addresses[0].path == DISCOVERY:
+            announcers = discovery.announcers(broker, remote.addresses[0])
+            if announcers:
+                standby = tuple(NodeId(other.id) for other in announcers[1:])
+                return route._replace(remote=remote._replace(broker=announcers[0].id, standby=standby))
+            report_unknown(broker, remote.addresses[0])
+            return route
+        addresses = tuple(sorted(remote.addresses, key=is_backup))
+        route = route._replace(remote=remote._replace(addresses=addresses))
+        if addresses[0].port in brokers.server(brokers.remote(broker, route)).routed_ports:
+            message = phrase("connection-router")
+            broker.incomplete(addresses[0].at, message, "connect to an acceptor without `router`")
+        return route
+
+    server = brokers.server(broker.id)
+    broker.routes = [*map(resolved, broker.routes)]
+    brokers.servers[broker.id] = replace(
+        server,
+        mirrors=[(resolved(route), carries) for route, carries in server.mirrors],
+        queue_policies=[policy._replace(route=resolved(policy.route)) for policy in server.queue_policies],
+    )
+
+
+def _skip_standby_routes(brokers: ArtemisBrokers, broker: BrokerBuilder) -> None:
+    """Remove a route to a backup if the broker has the same route to an active broker."""
+    standby = {route.id for route in broker.routes if brokers.server(brokers.remote(broker, route)).backup is not None}
+    active = {traffic(route) for route in broker.routes if route.id not in standby}
+    broker.routes = [route for route in broker.routes if route.id not in standby or traffic(route) not in active]
+
+
+def _without_reflection(brokers: ArtemisBrokers, broker: BrokerBuilder, route: Route) -> Route:
+    """Put the AMQP federation routes between two brokers in one split-horizon group (ARTEMIS-4658)."""
+    if route.counter != BY_AMQP:
+        return route
+    ends = brokers.ends(broker, route)
+    if any(brokers.server(end).version.at_least(2, 33) for end in ends):
+        first, second = sorted(map(brokers.name, ends))
+        return route._replace(connection=f"AMQP between {first} and {second}", global_connection=True)
+    assumed = brokers.server(broker.id).version.assumed("Artemis", support_of("artemis").current)
+    return route._replace(assumption=f"{assumed} (before 2.33, AMQP federation returns messages to their sender)")
+
+
+def _without_anycast(brokers: ArtemisBrokers, broker: BrokerBuilder, route: Route) -> Route:
+    """Keep anycast addresses out of address policies, which match only multicast ones (`FederatedAddress.match`)."""
+    if route.id not in brokers.server(broker.id).policies:
+        return route
+    anycast = {name for end in brokers.ends(broker, route) for name in brokers.server(end).anycast} - STOCK_QUEUES
+    for entry in route.filters:
+        if entry.pattern in anycast and not entry.denied:
+            message = phrase("anycast-not-federated", filter=entry.pattern[:80])
+            help_ = "use a queue policy, or declare the address as multicast"
+            broker.report("MOM805", entry.at, message, help_, label="never used")
+    return blocked(route, anycast)
+
+
+def _share_bridges(brokers: ArtemisBrokers, carried: Carried) -> None:
+    """Model the bridges of a queue that exists on several cluster members as sending one message between them.
+
+    Only one member receives each message, so these bridges cause no duplicates.
+    """
+    groups = {owner.id: route.connection for owner, route in brokers.routes() if route.counter == BY_CLUSTER}
+    # By cluster, address and queue: the index of the bridge's route in each broker that has one.
+    shared: dict[tuple[str | None, str, str], dict[str, int]] = defaultdict(dict)
+    for broker, server in brokers:
+        if broker.id not in groups:
+            continue
+        for index, route in enumerate(broker.routes):
+            if route.id in server.bridges and groups.get(brokers.remote(broker, route)) != groups[broker.id]:
+                address = route.filters[0].pattern
+                queue = "" if address in server.anycast else server.bridges[route.id]
+                shared[groups[broker.id], address, queue][broker.id] = index
+    for (group, address, _), bridges in shared.items():
+        if len(bridges) < 2:
+            continue
+        for id_, index in bridges.items():
+            routes = brokers.by_id[id_].routes
+            routes[index] = routes[index]._replace(
+                connection=group, global_connection=True, unguarded=False, counter="bridge"
+            )
+        # A member without the bridge reaches it through the cluster.
+        for member in [id_ for id_ in groups if id_ not in bridges]:
+            owner = next((id_ for id_ in bridges if address in carried.get((member, id_), NOTHING)), None)
+            if owner is not None:
+                routes = brokers.by_id[owner].routes
+                bridge = routes[bridges[owner]]
+                routes.append(bridge._replace(id=f"{bridge.id} from {brokers.name(member)}", local=End(member)))

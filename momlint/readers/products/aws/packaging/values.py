@@ -1,0 +1,117 @@
+"""Reads the attributes of generic resources, whatever their format."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from momlint.readers.formats.request_bodies import plain_value
+from momlint.readers.formats.resources import Attribute, Attributes
+from momlint.readers.formats.strings import Encoded, LocatedString
+from momlint.source.json_values import parse_json
+from momlint.source.values import Scalar
+
+EMPTY = Attributes({}, lambda _name: None)
+#: A Boolean or a number in JSON, such as ``true``, ``42`` or ``-1.5e3``.
+_LITERAL = re.compile(r"true|false|-?(?:0|[1-9][0-9]{0,30})(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
+
+
+def text(attributes: Attributes, name: str) -> LocatedString:
+    """Return a string, which is empty if the attribute is absent or has another type."""
+    value = attributes.get(name)
+    return value if isinstance(value, LocatedString) else LocatedString(())
+
+
+def items(value: Attribute) -> Sequence[Attribute]:
+    """Return the elements of a list. A single value counts as a list of one."""
+    if isinstance(value, tuple):
+        return value
+    return () if value is None or value == "" else (value,)
+
+
+def texts(value: Attribute) -> list[LocatedString]:
+    """Return the strings in a list."""
+    return [item for item in items(value) if isinstance(item, LocatedString) and item]
+
+
+def block(attributes: Attributes, name: str) -> Attributes:
+    """Return a mapping, or the first nested block of a name."""
+    return first_block(attributes.get(name))
+
+
+def first_block(value: Attribute) -> Attributes:
+    """Return a mapping, or the first one in a list."""
+    return next((item for item in items(value) if isinstance(item, Attributes)), EMPTY)
+
+
+def document(value: Attribute, at: Scalar, expand: Callable[[str], str] = str) -> Any:
+    """Return a mapping or JSON text as plain JSON, with `expand` applied to its strings. Raise `Invalid` if malformed.
+
+    Text that starts with a placeholder is returned as it is.
+    """
+
+    def typed(leaf: Scalar) -> Any:
+        return json.loads(leaf.value) if leaf.plain and _LITERAL.fullmatch(leaf.value) else expand(leaf.value)
+
+    if isinstance(value, LocatedString) and not value.lstrip().startswith("${"):
+        return plain_value(parse_json(at.with_value(str(value))), typed)
+    return plain(value, expand)
+
+
+def plain(value: Attribute, expand: Callable[[str], str] = str, key: str = "") -> Any:
+    """Convert an attribute to plain JSON."""
+    if isinstance(value, Attributes):
+        return {str(name): plain(item, expand, name) for name in value if (item := value[name]) is not None}
+    if isinstance(value, tuple):
+        return [plain(item, expand, key) for item in value]
+    if value is None:
+        return None
+    # A parameter's value has no type, so a number that is inserted as a bound counts as a number.
+    is_literal = len(value.pieces) == 1 and (
+        value.pieces[0].plain or (key == "numeric" and value.pieces[0].raw is None)
+    )
+    return json.loads(value) if is_literal and _LITERAL.fullmatch(value) else expand(str(value))
+
+
+def place_in(value: Attribute, at: Scalar, path: Sequence[str | int]) -> Scalar:
+    """Locate the innermost key of a path in a mapping. JSON text has only the location `at`."""
+    for step in path:
+        if isinstance(value, Attributes) and isinstance(step, str) and step in value.at:
+            at, value = value.at[step], value[step]
+        elif isinstance(value, tuple) and isinstance(step, int) and step < len(value):
+            value = value[step]
+    return at
+
+
+def outside_values(value: Attribute, at: Scalar) -> tuple[tuple[str, Scalar], ...]:
+    """Return each key of an encoded filter whose strings are all written outside `at`, with its first string.
+
+    A key that occurs twice is omitted, because its name does not identify one list.
+    """
+    if not isinstance(value, Encoded):
+        return ()
+    lists = list(_lists_in(value.decoded))
+    keys = [key for key, _ in lists]
+    places = []
+    for key, entries in lists:
+        pieces = [piece for entry in entries if isinstance(entry, LocatedString) for piece in entry.pieces]
+        if pieces and keys.count(key) == 1 and not any(_is_within(piece, at) for piece in pieces):
+            places.append((key, pieces[0]))
+    return tuple(places)
+
+
+def _lists_in(decoded: object) -> Iterator[tuple[str, list[object]]]:
+    """Yield the lists of a mapping and of its nested mappings, each with its key."""
+    if not isinstance(decoded, dict):
+        return
+    for key, entry in decoded.items():
+        if isinstance(entry, list):
+            yield str(key), entry
+        else:
+            yield from _lists_in(entry)
+
+
+def _is_within(piece: Scalar, outer: Scalar) -> bool:
+    return piece.source.file == outer.source.file and outer.start <= piece.start <= outer.end

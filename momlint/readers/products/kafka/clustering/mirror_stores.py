@@ -1,0 +1,122 @@
+"""Adds the topics that mirrors create to the description of a Kafka cluster, for the analysis of failures.
+
+Each topic is a `Store`. Its `links` are the flows that read or write it, and that therefore depend on it.
+
+A flow creates two kinds of topic. A *remote topic* receives the mirrored messages, so its store has `is_topic` set. The
+mirror's *own topics* do not receive them, so their stores do not have it set.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
+from typing import Final
+
+from momlint.base.regex import expression_in
+from momlint.model.facts.stores import Cluster, Store
+from momlint.model.network.clusters import link_id, location_of
+from momlint.model.network.model import Filter
+from momlint.model.network.network import Link, Network
+from momlint.readers.products.kafka.clustering.topics import ClusterReplication
+from momlint.readers.products.kafka.mirrors.flows import CreatedTopics, flows_of
+from momlint.readers.products.kafka.mirrors.globs import enclosing_glob
+from momlint.readers.products.kafka.model.servers import DEFAULT_FACTOR, ServerSetting
+
+#: Stands for a topic of any name.
+_ANY_TOPIC: Final = ""
+#: The replication factor that selects the cluster's default.
+_USE_DEFAULT_FACTOR: Final = -1
+
+
+def with_mirrors(cluster: Cluster, replication: ClusterReplication, network: Network) -> Cluster:
+    """Return the cluster with the topics that mirrors create on it, and with the links that use each topic."""
+    links = [link for link in network.all_links() if _is_mirror(link) and cluster.name in (link.tail, link.head)]
+    if not links:
+        return cluster
+    stores = {store.name: store for store in cluster.stores}
+    for link in links:
+        if link.head != cluster.name:
+            continue
+        for store in _created(link, replication):
+            known = stores.setdefault(store.name, store)
+            if not known.is_topic:
+                # An own topic serves the flows that create it. The other topics get their links below.
+                stores[store.name] = known._replace(links=(*known.links, link_id(network, link.owner, link.route)))
+
+    def links_using(topic: str) -> tuple[str, ...]:
+        return tuple(
+            link_id(network, link.owner, link.route)
+            for link in links
+            if topic == _ANY_TOPIC or _uses(link, topic, is_source=link.tail == cluster.name)
+        )
+
+    linked = (store._replace(links=links_using(store.name)) if store.is_topic else store for store in stores.values())
+    default = cluster.default_topic and cluster.default_topic._replace(links=links_using(_ANY_TOPIC))
+    return cluster._replace(stores=tuple(linked), default_topic=default)
+
+
+def _is_mirror(link: Link) -> bool:
+    """Return whether a link is a mirror's flow. Only a mirror has nodes that run elsewhere: the clusters it joins."""
+    return link.owner.shares_nodes
+
+
+def _created(link: Link, replication: ClusterReplication) -> Iterator[Store]:
+    """Yield the topics that a flow creates on its target. The name of a remote topic may be a glob."""
+    flow = next(flow for flow in flows_of(link.owner) if flow.route.id == link.route.id)
+    for created in flow.creates:
+        factor = _factor(link, created, replication)
+        is_own_topic = bool(created.name)  # An entry without a name stands for all remote topics.
+        if is_own_topic:
+            store = replication.store(created.name, "mirror's own topic", factor.location, factor)
+            yield store._replace(is_topic=False, save_interval=None)
+            continue
+        for entry in link.route.filters:
+            if not entry.denied:
+                location = location_of(link.owner, entry.at)
+                yield _as_created(replication.store(_remote_name(entry), "remote topic", location, factor), replication)
+
+
+def _as_created(remote: Store, replication: ClusterReplication) -> Store:
+    """Give a refused remote topic the target's defaults. The mirror still sends its messages, and that creates it."""
+    if remote.copies != 0 or not replication.may_have_other_topics:
+        return remote
+    default = replication.default_store()
+    return remote._replace(
+        copies=default.copies,
+        needs=default.needs,
+        requested_needs=default.requested_needs,
+        save_interval=default.save_interval,
+        zones=default.zones,
+        racks=default.racks,
+        doubt="the target creates the topic automatically",
+    )
+
+
+def _remote_name(entry: Filter) -> str:
+    """Return a glob that covers the names that a filter's topics get on the target."""
+    expression = expression_in(entry.pattern)
+    return entry.add + (entry.pattern if expression is None else enclosing_glob(expression))
+
+
+def _factor(link: Link, created: CreatedTopics, replication: ClusterReplication) -> ServerSetting:
+    """Return the replication factor with which a flow creates topics, located at the mirror's setting."""
+    factor = ServerSetting(created.factor, created.key, location_of(link.owner, created.at))
+    if factor.number == _USE_DEFAULT_FACTOR:
+        return factor._replace(text=replication.creation_default(DEFAULT_FACTOR).text)
+    return factor
+
+
+def _uses(link: Link, topic: str, *, is_source: bool) -> bool:
+    """Return whether a flow may read a topic of its source, or write a topic of its target."""
+    route = link.route
+    if not is_source:
+        return any(not entry.denied and fnmatchcase(topic, _remote_name(entry)) for entry in route.filters)
+    is_glob = "*" in topic or "?" in topic
+    if is_glob:
+        return True
+    # The first filter that matches decides. A regular expression is not evaluated: one that allows topics counts as a
+    # match, and one that denies topics does not.
+    for entry in route.filters:
+        if fnmatchcase(topic, entry.pattern) or (expression_in(entry.pattern) and not entry.denied):
+            return not entry.denied
+    return False

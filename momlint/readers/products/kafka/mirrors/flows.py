@@ -1,0 +1,377 @@
+"""Turns the settings of one replication flow into a link. ``mm2.properties`` and Kafka Connect share them.
+
+The default replication policy prefixes a topic with its source's alias, and skips a topic whose name contains the
+target's alias. The identity policy keeps names and has no loop prevention.
+"""
+
+from __future__ import annotations
+
+import re
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Final, NamedTuple, TypeAlias
+
+from momlint.base.phrasing import phrase
+from momlint.base.regex import ALPHABET
+from momlint.findings import Problem
+from momlint.model.facts.durability import Durability, worst
+from momlint.model.facts.link_traits import TLS
+from momlint.model.network.addresses import Address, read_address
+from momlint.model.network.broker import BrokerView, Settings
+from momlint.model.network.durability import lost_by, unknown
+from momlint.model.network.hop_facts import SizeLimit
+from momlint.model.network.locations import At, Token
+from momlint.model.network.model import End, Filter, Node, Route
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.java_placeholders import fill
+from momlint.readers.products.kafka.mirrors.globs import covers, without_covered
+from momlint.readers.products.kafka.mirrors.hosts import NAMESPACE, canonical
+from momlint.readers.products.kafka.mirrors.topic_lists import read_topic_list
+from momlint.readers.products.kafka.mirrors.typed_values import AS_TYPED
+from momlint.readers.products.properties_syntax import Value as PropertyValue
+from momlint.readers.products.properties_syntax import property_values
+from momlint.readers.products.support import support_of
+from momlint.readers.products.text import optional_file
+from momlint.source.gaps import Effect, Gap
+from momlint.source.template_variables import unknown_names
+
+_IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")
+_DEFAULT: Final = "DefaultReplicationPolicy"
+#: A config provider reference: ``${provider:path:key}`` or ``${provider:key}``.
+_PROVIDER: Final = re.compile(r"\$\{([\w-]+):(?:([^{}:]*):)?([^{}:]+)\}")
+_SERVER_PLACEHOLDER: Final = re.compile(r"<|[A-Z][A-Z0-9_]+$")
+DECLARE_LINKS: Final = "to check these flows, declare equivalent `links` in a topology file"
+#: Connect's internal topics before Kafka 4.0, which narrowed the rule to MirrorMaker's own topics.
+_FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
+#: The default of `topics.exclude`, without the topics that are always internal.
+_EXCLUDED: Final = ("*.replica", "mm2*.internal")
+
+
+class ListValue(NamedTuple):
+    """A value that is already split into its items."""
+
+    text: str
+    at: At
+    parts: Sequence[Token] = ()
+
+    def items(self) -> Iterator[Token]:
+        """Yield the items."""
+        return iter(self.parts)
+
+
+#: The value of a setting, with its `text`, its location `at` and its comma-separated `items`.
+Value: TypeAlias = ListValue | PropertyValue
+
+
+class CreatedTopics(NamedTuple):
+    """A topic that a flow creates on its target, or all remote topics if `name` is empty.
+
+    `factor` is the value of the setting `key`, or None if it is unknown. A default is located at the flow.
+    """
+
+    name: str
+    key: str
+    factor: str | None
+    at: At
+
+
+class MirrorFlow(NamedTuple):
+    """An enabled flow, before loop prevention is added."""
+
+    route: Route
+    #: The target's alias.
+    target: str
+    #: The prefix that it adds to topic names.
+    add: str
+    #: None if the flow keeps topic names.
+    separator: str | None
+    overrides_alias: bool
+    #: The prefix and separator of heartbeat topics, if they bypass the topic list.
+    heartbeats: tuple[str, str] | None
+    #: Whether it publishes heartbeats, or None if that is unknown.
+    emits: bool | None = None
+    #: The name of its Kafka Connect connector, or None for a flow in ``mm2.properties``. For MirrorMaker 1 it
+    #: identifies the consumer group, and is None if that is unknown.
+    connector: str | None = None
+    #: Whether it belongs to MirrorMaker 1.
+    is_legacy: bool = False
+    creates: tuple[CreatedTopics, ...] = ()
+
+
+@dataclass(slots=True)
+class MirrorFlows(Settings):
+    """The enabled flows of a file. The process runs only those whose routes it also has."""
+
+    flows: list[MirrorFlow]
+
+
+def flows_of(broker: BrokerView) -> list[MirrorFlow]:
+    """Return the flows that were read so far."""
+    return broker.settings.flows if isinstance(broker.settings, MirrorFlows) else []
+
+
+class FlowReader(ABC):
+    """Adds flows to `broker`. A subclass looks up their settings."""
+
+    def __init__(self, broker: BrokerBuilder, context: ReaderContext) -> None:
+        self.broker = broker
+        self.context = context
+        self.providers = {"env", "file"}
+        #: Whether a template may add settings, so that a missing one is neither an error nor a default.
+        self.partial = False
+        self.flows = flows_of(broker)
+        broker.settings = MirrorFlows(self.flows)
+
+    @abstractmethod
+    def value(self, flow: str, key: str) -> Value | None:
+        """Return the value of a flow's setting."""
+
+    @abstractmethod
+    def has_own_topics(self, flow: str) -> bool:
+        """Return whether no other flow shares this flow's `topics` setting."""
+
+    def hosts(self, servers: Value) -> set[str]:
+        """Return the known bootstrap servers in a list, as ``host:port``."""
+        namespace = self.context.variables.get(NAMESPACE, "")
+        addresses = (read_address(text.strip("\"'"), at) for text, at in servers.items())
+        known = (address.text for address in addresses if self.is_server(address))
+        return {canonical(server.lower().rpartition("://")[2], namespace) for server in known}
+
+    def is_server(self, address: Address) -> bool:
+        """Return whether a bootstrap server is known. Report one that a variable, build step or user must fill in."""
+        if self.broker.is_unknown(address.text, address.at, "bootstrap server"):
+            return False
+        if is_placeholder := _SERVER_PLACEHOLDER.match(address.text) is not None:
+            self.broker.incomplete(address.at, phrase("bootstrap-placeholder"), "replace it with `host:port`")
+        return not is_placeholder
+
+    def resolve(self, placeholder: str) -> str:
+        """Return the value of a placeholder or config provider reference. An unknown one stays a placeholder."""
+        reference = _PROVIDER.fullmatch(placeholder)
+        if reference is None or reference[1] not in self.providers:
+            return fill(placeholder, self.context.variables)
+        _, path, key = reference.groups()
+        file = optional_file(self.context.files, self.broker.file, path) if path else None
+        values = property_values(file) if file else {}  # A placeholder is reported where routing depends on it.
+        return self.context.variables.get(key, values.get(key, "${" + key + "}"))
+
+    def is_unknown(self, value: Value | Token | None, what: str) -> bool:
+        """Report MOM816 and return True if a value contains a placeholder."""
+        return value is not None and self.broker.is_unknown(value.text, value.at, what)
+
+    def is_true(self, flow: str, key: str, *, default: bool = True) -> bool:
+        """Return the value of a boolean setting. Any text but ``false`` counts as true."""
+        value = self.value(flow, key)
+        return default if value is None else value.text.strip().lower() != "false"
+
+    def read_flow(self, flow: str, source: str, target: str, place: At, *, is_tls: bool) -> MirrorFlow | None:
+        """Return the flow between two clusters, or None if it carries nothing or an alias is unknown.
+
+        A flow whose topic names are unknown keeps them, and may be blocked.
+        """
+        source_alias = self.text(flow, "source.cluster.alias", source)
+        target_alias = self.text(flow, "target.cluster.alias", target)
+        if source_alias is None or target_alias is None:
+            return None
+        problems, reported = self.broker.problems, len(self.broker.problems)
+        renaming = self.renaming(flow, source_alias)
+        problems[reported:] = [_as_rename(problem) for problem in problems[reported:]]
+        add, separator = renaming or ("", None)
+        if not set(add) <= set(ALPHABET):
+            setting = self.value(flow, "replication.policy.separator") or self.value(flow, "source.cluster.alias")
+            help_ = f"use letters, digits, `.`, `_` and `-`; {AS_TYPED}"
+            self.broker.report("MOM813", setting.at if setting else place, phrase("invalid-topic-prefix"), help_)
+            return None
+        if source_alias == target_alias and self.policy(flow) == _IDENTITY[0]:
+            help_ = "give the clusters different aliases; this policy does not add them to topic names"
+            self.broker.report("MOM805", place, phrase("identity-with-one-alias"), help_, label="replicates nothing")
+            return None
+        filters = self.filters(flow, add, place)
+        if all(entry.denied for entry in filters):
+            return None
+        has_offsets = self.is_true(flow, "sync.group.offsets.enabled", default=False)
+        route = Route(
+            id=flow,
+            at=place,
+            outward=True,
+            filters=tuple(filters),
+            remote=End(self.broker.id, target),
+            local=End(key=source),
+            certain=None if renaming else (),
+            durability=self.durability(flow, target),
+            guarantees=frozenset({TLS} if is_tls else ()),
+            unmodelled="also synchronises consumer group offsets" if has_offsets else "",
+        )
+        # The identity policy also renames heartbeat topics.
+        mark = self.separator(flow)
+        has_heartbeats = source_alias and mark and self.is_true(flow, "heartbeats.replication.enabled")
+        heartbeats = (source_alias + mark, mark) if has_heartbeats else None
+        overrides_alias = (source_alias, target_alias) != (source, target)
+        creates = tuple(self.created_topics(flow, source, target, place))
+        return MirrorFlow(
+            route,
+            target=target_alias,
+            add=add,
+            separator=separator,
+            overrides_alias=overrides_alias,
+            heartbeats=heartbeats,
+            creates=creates,
+        )
+
+    def created_topics(self, flow: str, source: str, target: str, place: At) -> Iterator[CreatedTopics]:
+        """Yield the topics that a flow cannot run without, and creates on its target."""
+        yield self.created("", "replication.factor", self.value(flow, "replication.factor"), "2", place)
+
+    def created(self, name: str, key: str, value: Value | None, default: str, place: At) -> CreatedTopics:
+        """Return a topic whose replication factor is `value`, or else the `default`."""
+        if value is None:
+            return CreatedTopics(name, key, None if self.partial else default, place)
+        return CreatedTopics(name, key, None if unknown_names(value.text) else value.text.strip(), value.at)
+
+    def durability(self, flow: str, target: str) -> Durability:
+        """Return whether a flow survives an outage. It resumes from the offset that the target has acknowledged."""
+        parts = []
+        for key in ("producer.override.acks", "target.producer.acks", "producer.acks"):
+            if acks := self.value(flow, key) or self.value(flow, f"{target}.{key}"):
+                value, reason = Token(acks.text.strip(), acks.at), phrase("producer-unacknowledged")
+                parts.append(lost_by(self.broker, value, value.text == "0", reason, "set `acks` to `all`"))
+        tolerance = self.value(flow, "errors.tolerance")
+        if tolerance is not None and tolerance.text.strip().lower() != "none":
+            reason = phrase("setting-may-apply", key="errors.tolerance")
+            parts.append(unknown(self.broker, tolerance.at, reason, "set it to `none`"))
+        return worst(*parts)
+
+    def add_flow(self, flow: MirrorFlow) -> None:
+        """Add a flow and its route."""
+        self.flows.append(flow)
+        self.broker.routes.append(flow.route)
+
+    def add_cluster(self, key: str, at: At, hosts: Iterable[str], size_limit: SizeLimit | None = None) -> None:
+        """Add a cluster, or further hosts to a known one."""
+        nodes = self.broker.nodes
+        for number, node in enumerate(nodes):
+            if node.key == key:
+                nodes[number] = node._replace(hosts=node.hosts.union(hosts), size_limit=node.size_limit or size_limit)
+                return
+        nodes.append(Node(key, at, frozenset(hosts), size_limit=size_limit))
+
+    def text(self, flow: str, key: str, default: str) -> str | None:
+        """Return a flow's setting without surrounding spaces, or None if it is unknown."""
+        value = self.value(flow, key)
+        if self.is_unknown(value, phrase("setting", key=key)):
+            return None
+        return default if value is None else value.text.strip()
+
+    def renaming(self, flow: str, alias: str) -> tuple[str, str | None] | None:
+        """Return a flow's topic prefix and separator. Report MOM816 and return None if they are unknown."""
+        transforms = self.value(flow, "transforms")
+        if transforms is not None and transforms.text.strip():
+            message = phrase("transforms")
+            self.broker.incomplete(transforms.at, message, DECLARE_LINKS)
+            return None
+        policy = self.value(flow, "replication.policy.class")
+        if self.is_unknown(policy, "replication policy"):
+            return None
+        name = self.policy(flow)
+        if name in _IDENTITY:
+            return "", None
+        if policy is not None and name not in ("", _DEFAULT):
+            message = phrase("unknown-replication-policy", name=name[:80])
+            self.broker.incomplete(policy.at, message, DECLARE_LINKS)
+            return None
+        separator_setting = self.value(flow, "replication.policy.separator")
+        if self.is_unknown(separator_setting, "separator"):
+            return None
+        if separator_setting is not None and not separator_setting.text and alias:
+            message = phrase("alias-without-separator")
+            self.broker.incomplete(separator_setting.at, message, DECLARE_LINKS)
+            return None
+        separator = self.separator(flow)
+        return alias + separator, separator or None
+
+    def policy(self, flow: str) -> str:
+        """Return the name of a flow's replication policy without its package. It is empty by default."""
+        policy = self.value(flow, "replication.policy.class")
+        return "" if policy is None else policy.text.strip().rpartition(".")[2]
+
+    def separator(self, flow: str) -> str:
+        """Return the separator of a flow's replication policy."""
+        setting = self.value(flow, "replication.policy.separator")
+        return "." if setting is None else setting.text
+
+    def check_interceptors(self, settings: Iterable[tuple[str, Value]]) -> None:
+        """Report client interceptors, except those that only monitor."""
+        for key, value in settings:
+            if key.endswith("interceptor.classes") and any(
+                "Monitoring" not in interceptor.text for interceptor in value.items()
+            ):
+                support_of("mm2").check(self.broker, "flow", key[key.rindex("interceptor") :], value.at)
+
+    def internal_topics(self, flow: str) -> tuple[str, ...]:
+        """Return the topics that a flow never replicates."""
+        if not self.context.version.at_least(4):
+            return "__*", ".*", *_FORMERLY_INTERNAL
+        uses_separator = self.is_true(flow, "replication.policy.internal.topic.separator.enabled")
+        mark = self.separator(flow) if uses_separator else "."
+        return "__*", ".*", f"mm2*{mark}internal", f"*{mark}checkpoints{mark}internal"
+
+    def exclusions(self, flow: str) -> Value | None:
+        """Return a flow's exclude list. Without a stated version, `topics.blacklist` indicates an older Kafka."""
+        former, version = self.value(flow, "topics.blacklist"), self.context.version
+        if former is not None and version.numbers and version.at_least(4):
+            self.report_unused(former.at, "Kafka 4.0 removed `topics.blacklist`", "rename it to `topics.exclude`")
+            former = None
+        return self.value(flow, "topics.exclude") or former
+
+    def report_unused(self, at: At, reason: str, help_: str) -> None:
+        """Report a setting that has no effect in this Kafka version."""
+        assumed = self.context.version.assumed("Kafka", support_of("mm2").current)
+        self.broker.report(
+            "MOM805", at, phrase("under-assumption", why=reason, assumed=assumed), help_, label="never used"
+        )
+
+    def filters(self, flow: str, add: str, place: At) -> list[Filter]:
+        """Return a flow's filters, with the exclusions first."""
+        internal = self.internal_topics(flow)
+        filters = [Filter(pattern, "", "", place, denied=True) for pattern in internal]
+        custom = self.value(flow, "topic.filter.class")
+        if custom is not None and not custom.text.strip().endswith(".DefaultTopicFilter"):
+            message = phrase("unknown-filter-class")
+            self.broker.incomplete(custom.at, message, DECLARE_LINKS, effect=Effect.FILTER)
+            return [*filters, Filter("*", "", add, place)] if self.context.widen else []
+        denied = [Token(pattern, place) for pattern in _EXCLUDED if pattern not in internal]
+        included = [Token("*", place)]
+        # Globs that enclose the unknown expressions in the exclude list, and those in the topic list.
+        guessed: list[Token] = []
+        possible: list[Token] = []
+        if (excluded := self.exclusions(flow)) is not None:
+            denied, guessed = read_topic_list(self.broker, excluded.items(), "topics.exclude")
+        if (topics := self.value(flow, "topics")) is not None:
+            included, possible = read_topic_list(self.broker, topics.items(), "topics")
+        if _FORMERLY_INTERNAL[0] in internal:
+            for topic in [*included]:
+                if any(covers(glob, topic.text) for glob in _FORMERLY_INTERNAL):
+                    included.remove(topic)
+                    reason = phrase("internal-topic", name=topic.text)
+                    self.report_unused(topic.at, reason, "rename the topic, or upgrade to Kafka 4.0")
+        if self.context.widen:
+            included += possible
+        else:
+            denied += guessed
+            included = [topic for topic in included if not any(covers(glob, topic.text) for glob, _ in guessed)]
+        filters += [Filter(pattern, "", "", at, denied=True) for pattern, at in _distinct(denied)]
+        # `fix` must not edit a global list for one flow, so such filters are located at the flow.
+        is_own = self.has_own_topics(flow)
+        return filters + [Filter(pattern, "", add, at if is_own else place) for pattern, at in _distinct(included)]
+
+
+def _as_rename(problem: Problem) -> Problem:
+    return replace(problem, effect=Effect.RENAME) if isinstance(problem, Gap) else problem
+
+
+def _distinct(globs: Sequence[tuple[str, At]]) -> list[tuple[str, At]]:
+    """Return the first occurrence of each glob that no other glob covers."""
+    first = dict(reversed(globs))
+    return [(name, first[name]) for name in without_covered(name for name, _ in globs)]

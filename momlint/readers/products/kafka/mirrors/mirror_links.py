@@ -1,0 +1,280 @@
+"""Links the mirrors between Kafka clusters: it names their clusters, and sets the loop prevention of their flows.
+
+A *flow* copies topics from one cluster to another. Each MirrorMaker file calls its clusters by its own *aliases*, so
+aliases that share a bootstrap server are merged into one cluster first.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import product
+from typing import TypeAlias
+
+from momlint.base.components import DisjointSets
+from momlint.base.phrasing import phrase
+from momlint.base.regex import ALPHABET
+from momlint.model.network.broker import Broker
+from momlint.model.network.locations import At
+from momlint.model.network.model import Filter, NodeId, Route
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.kafka.mirrors.flows import MirrorFlow, flows_of
+from momlint.readers.products.kafka.mirrors.globs import covers
+from momlint.readers.products.kafka.mirrors.hosts import SITE, is_local, is_route_to
+from momlint.readers.products.linker import Linker
+
+#: The name of each cluster, by broker id and alias.
+Names: TypeAlias = Mapping[NodeId, str]
+
+
+@dataclass(slots=True)
+class _LinkedFlow:
+    """A flow of `broker` between two named clusters. Linking adds loop prevention to `route`, and may clear `runs`."""
+
+    broker: BrokerBuilder
+    flow: MirrorFlow
+    source: str
+    target: str
+    route: Route
+    runs: bool
+
+
+def link_flows(linker: Linker, mirrors: Sequence[Broker]) -> tuple[Names, set[str]]:
+    """Give the mirrors their final routes. Return the names of their clusters, and the clusters that they write to."""
+    names = _cluster_names(mirrors, linker.peers.names)
+    flows = [linked for broker in linker.brokers for linked in _linked_flows(broker, names)]
+    once = _merge_repeats(flows)
+    if once:
+        _report_merged_connectors(flows)
+    required_topics = _required_topics(linker)
+    for linked in flows:
+        linked.route = _with_required_heartbeats(linked.flow, required_topics)
+    linker.guard = {"once": once, **_loop_prevention(flows, names, required_topics)}
+    _skip_local_copies(flows)
+    for broker in linker.brokers:
+        broker.routes.clear()
+    for linked in flows:
+        if linked.runs:
+            linked.broker.routes.append(linked.route)
+    _report_twin_sites(linker.brokers)
+    return names, {linked.target for linked in flows}
+
+
+def _cluster_names(brokers: Sequence[Broker], names: Mapping[str, str]) -> Names:
+    """Name the clusters. Aliases that share a bootstrap server get the same name.
+
+    `names` holds each file's name, which distinguishes different clusters that have the same alias.
+    """
+    clusters = [(owner.id, node) for owner in brokers for node in owner.nodes]
+    groups: DisjointSets[object] = DisjointSets()
+    sites = {(server, is_local(node.hosts)) for _, node in clusters for server in node.hosts}
+    for file, node in clusters:
+        for server in sorted(node.hosts):
+            # An alias only joins a cluster's local address to its external item.
+            if not server.startswith(SITE) or {(server, True), (server, False)} <= sites:
+                groups.join((file, node.key), ("server", server))
+    by_node: dict[NodeId, str] = {}
+    by_cluster: dict[object, str] = {}
+    taken: set[str] = set()
+    for file, node in clusters:
+        if not node.key:
+            continue
+        cluster = groups.root((file, node.key))
+        if cluster not in by_cluster:
+            name = node.key if node.key not in taken else f"{names[file]}/{node.key}"
+            by_cluster[cluster] = name
+            taken.add(name)
+        by_node[NodeId(file, node.key)] = by_cluster[cluster]
+    return by_node
+
+
+def _loop_prevention(flows: list[_LinkedFlow], names: Names, required_topics: Sequence[str]) -> dict[str, object]:
+    """Return the deployment's loop prevention, and add deny filters to `flows` where it depends on topic names.
+
+    If every flow adds a prefix and each cluster has a single alias, a message never returns to a cluster. Otherwise
+    each flow blocks only the topics whose names contain its own alias for the target. `required_topics` holds the
+    topic filters of the requirements and clients.
+    """
+    separators = {linked.flow.separator for linked in flows}
+    has_one_separator = len(separators) == 1 and None not in separators
+    separator = next(iter(separators), None) or ""
+    has_plain_aliases = all(name == alias and separator not in alias for (_, alias), name in names.items())
+    if has_one_separator and has_plain_aliases and not any(linked.flow.overrides_alias for linked in flows):
+        # A wildcard always matches some skipped name, so no such requirement could hold without this assumption.
+        assumes = () if set("".join(required_topics)) <= set(ALPHABET) else ("topic-names",)
+        max_hops = max(len(set(names.values())) - 1, 1)
+        for linked in flows:
+            filters = (*_skipped_topics(linked.flow, separator, required_topics), *linked.route.filters)
+            linked.route = linked.route._replace(max_hops=max_hops, filters=filters, assumes=assumes)
+        return {"visited": "broker"}
+    for linked in flows:
+        denied = _returning_topics(linked.flow, linked.flow.separator, "?*")
+        linked.route = linked.route._replace(filters=(*denied, *linked.route.filters))
+    _add_heartbeats(flows)
+    return {}
+
+
+def _skipped_topics(flow: MirrorFlow, separator: str, required_topics: Sequence[str]) -> Iterator[Filter]:
+    """Yield deny filters for the listed and required topics whose own names contain the target's alias.
+
+    A filter for all such names would multiply the topic patterns for each cluster.
+    """
+
+    def is_skipped(glob: str) -> bool:
+        return set(glob) <= {*ALPHABET, *"*?"} and flow.target in glob.split(separator)[:-1]
+
+    patterns = [entry.pattern for entry in flow.route.filters if not entry.denied and is_skipped(entry.pattern)]
+    for topic in filter(is_skipped, required_topics):
+        patterns += [topic, f"*{separator}{topic}"]  # Earlier flows add their prefixes.
+    for pattern in dict.fromkeys(patterns):
+        yield Filter(pattern, "", "", flow.route.at, denied=True)
+
+
+def _required_topics(linker: Linker) -> list[str]:
+    """Return the topic filters that the manifest or a client names."""
+    manifest = linker.manifest
+    subscribed = (pattern for filters in manifest.subscriptions.values() for pattern, _ in filters)
+    return [*dict.fromkeys([*manifest.topics, *subscribed, *(request.name for request in linker.requests)])]
+
+
+def _with_required_heartbeats(flow: MirrorFlow, required_topics: Sequence[str]) -> Route:
+    """Return a flow's route with the required heartbeat topics. They bypass its lists, and always get a prefix."""
+    route = flow.route
+    if not flow.heartbeats:
+        return route
+    add, separator = flow.heartbeats
+    names = [topic for topic in required_topics if topic.rpartition(separator)[2] == "heartbeats"]
+    if not names:
+        return route
+    heartbeats = (Filter(name, "", add, route.at) for name in names)
+    return route._replace(filters=(*heartbeats, *(entry for entry in route.filters if entry.pattern not in names)))
+
+
+def _add_heartbeats(flows: Sequence[_LinkedFlow]) -> None:
+    """Add the heartbeat topics to the flows if a cluster has several aliases. Otherwise they cannot loop."""
+    # The prefixes that the flows out of each cluster add to its heartbeat topics.
+    prefixes: dict[str, set[str]] = defaultdict(set)
+    for linked in flows:
+        prefixes[linked.source].update((linked.flow.heartbeats or ())[:1])
+    # A flow skips only the prefix of its own alias for the target, so any other prefix returns there.
+    mismatched = [
+        linked
+        for linked in flows
+        if linked.flow.heartbeats and prefixes[linked.target] - {linked.flow.target + linked.flow.heartbeats[1]}
+    ]
+    if mismatched and any(linked.flow.emits for linked in flows):
+        for linked in flows:
+            flow, route = linked.flow, linked.route
+            if flow.heartbeats and not (flow.separator and _has_every_topic(flow)):
+                add, separator = flow.heartbeats
+                heartbeat_filters = [
+                    Filter(name, "", add, route.at) for name in ("heartbeats", f"*{separator}heartbeats")
+                ]
+                others = [
+                    entry
+                    for entry in route.filters
+                    if not any(covers(beat.pattern, entry.pattern) for beat in heartbeat_filters)
+                ]
+                linked.route = route._replace(
+                    filters=(*_returning_topics(flow, separator, "*heartbeats"), *heartbeat_filters, *others)
+                )
+        return
+    for linked in mismatched:
+        flow = linked.flow
+        if flow.emits is None and not _has_every_topic(flow):
+            linked.broker.incomplete(
+                flow.route.at,
+                phrase("heartbeats-may-loop", target=flow.target),
+                "use one alias for each cluster in every file; a new alias renames the replicated topics",
+            )
+
+
+def _has_every_topic(flow: MirrorFlow) -> bool:
+    return any(entry.pattern == "*" for entry in flow.route.filters)
+
+
+def _returning_topics(flow: MirrorFlow, separator: str | None, rest: str) -> Iterator[Filter]:
+    """Yield deny filters for the topics that end with `rest` and whose names show that they came from the target."""
+    if separator is None or separator in flow.target:
+        return  # No part of a topic name can equal this alias.
+    for start in ("", f"*{separator}"):
+        yield Filter(f"{start}{flow.target}{separator}{rest}", "", "", flow.route.at, denied=True)
+
+
+def _merge_repeats(flows: Sequence[_LinkedFlow]) -> bool:
+    """Stop exact repeats of a connector, and return whether parallel flows count as one.
+
+    Connectors with one name replace each other, and MirrorMaker processes share the work of a flow. Connectors with
+    different names each send a copy. MirrorMaker 1 and 2 are often the two stages of a migration.
+    """
+    versions: dict[tuple[object, ...], set[tuple[tuple[str, bool], ...]]] = defaultdict(set)
+    for linked in flows:
+        flow = linked.flow
+        key = flow.connector, linked.source, linked.target, flow.add, flow.target, flow.route.certain
+        filters = tuple((entry.pattern, entry.denied) for entry in flow.route.filters)
+        if filters in versions[key] and flow.connector is not None:
+            linked.runs = False
+        versions[key].add(filters)
+    has_process = any(linked.flow.connector is None for linked in flows)
+    generations = {linked.flow.is_legacy for linked in flows}
+    return has_process or len(generations) > 1 or any(len(filters) > 1 for filters in versions.values())
+
+
+def _report_merged_connectors(flows: Sequence[_LinkedFlow]) -> None:
+    """Report independent parallel flows. Their duplicates are not found where parallel flows count as one."""
+    first: dict[tuple[str, str, str], object] = {}
+    for number, linked in enumerate(flows):
+        flow = linked.flow
+        sender = number if flow.is_legacy and flow.connector is None else flow.connector
+        if first.setdefault((linked.source, linked.target, flow.add), sender) != sender:
+            message = phrase("parallel-flows")
+            linked.broker.incomplete(flow.route.at, message, "exclude the files that are not deployed together")
+
+
+def _skip_local_copies(flows: Sequence[_LinkedFlow]) -> None:
+    """Stop the flows that copy topics to new names within one cluster. They are valid, but a link needs two ends."""
+    for linked in flows:
+        broker, route = linked.broker, linked.route
+        if linked.runs and linked.source == linked.target and any(entry.add for entry in route.filters):
+            linked.runs = False
+            if _copies_its_output(route):
+                message = phrase("aliases-of-one-cluster")
+                help_ = "correct the bootstrap servers, or exclude the renamed topics"
+                broker.report("MOM807", route.at, message, help_, label="replicates its own output")
+                continue
+            message = phrase("flow-within-cluster")
+            broker.incomplete(route.at, message, "make sure that `topics` does not match the renamed topics")
+
+
+def _copies_its_output(route: Route) -> bool:
+    """Return whether a flow within one cluster passes every topic, and has no exclusions besides the defaults."""
+    add = next((entry.add for entry in route.filters if entry.pattern == "*" and not entry.denied), "")
+    if not add or route.remote.key == route.local.key:
+        return False
+    denied = (entry for entry in route.filters if entry.denied)
+    return all(entry.at == route.at and not covers(entry.pattern, f"{add}{add}x") for entry in denied)
+
+
+def _report_twin_sites(brokers: Sequence[BrokerBuilder]) -> None:
+    """Report flows that have the same aliases, but read from different sites' copies of one Strimzi cluster."""
+    sites: dict[tuple[str, str, str], dict[str, tuple[BrokerBuilder, At]]] = defaultdict(dict)
+    for broker in brokers:
+        hosts = {node.key: sorted(node.hosts) for node in broker.nodes}
+        for route in broker.routes:
+            source, target = route.local.key, route.remote.key
+            for external, local in product(hosts.get(source, ()), hosts.get(target, ())):
+                if is_route_to(external, local):
+                    sites[source, target, local][external] = broker, route.at
+    help_ = "name each alias after its site; a new alias renames the replicated topics"
+    for flows in sites.values():
+        if len(flows) > 1:
+            for broker, at in flows.values():
+                broker.incomplete(at, phrase("aliases-shared-by-sites"), help_)
+
+
+def _linked_flows(broker: BrokerBuilder, names: Names) -> Iterator[_LinkedFlow]:
+    running = {route.id for route in broker.routes}
+    for flow in flows_of(broker):
+        source, target = (names[NodeId(broker.id, end.key)] for end in (flow.route.local, flow.route.remote))
+        yield _LinkedFlow(broker, flow, source, target, flow.route, runs=flow.route.id in running)

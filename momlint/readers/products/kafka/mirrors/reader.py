@@ -1,0 +1,248 @@
+"""Reads MirrorMaker 2's ``mm2.properties``: the Kafka clusters and the enabled flows between them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import permutations
+from typing import Final
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Severity
+from momlint.model.network.locations import TOP, At, Token
+from momlint.model.network.model import Node
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.java_placeholders import fill
+from momlint.readers.products.kafka import is_connector
+from momlint.readers.products.kafka.mirrors.connect_api import connectors_in
+from momlint.readers.products.kafka.mirrors.connectors import add_connectors
+from momlint.readers.products.kafka.mirrors.flows import CreatedTopics, FlowReader
+from momlint.readers.products.kafka.mirrors.typed_values import check_flow_values, check_servers
+from momlint.readers.products.properties_syntax import JavaProperty, Value, read_properties
+from momlint.readers.products.refused_links import report_missing
+from momlint.readers.products.support import support_of
+from momlint.readers.products.template_masking import RENDER, mask_template
+from momlint.readers.products.text import read_text
+from momlint.source.decoding import Text
+from momlint.source.files import File
+from momlint.source.template_variables import PLACEHOLDER, unknown_names
+
+#: The key of a flow setting, such as ``east->west.topics``. The first group is the source alias. The other groups are
+#: not used, because both an alias and a setting may contain dots.
+_FLOW: Final = re.compile(r"(.+?)->(.+)\.([^.]+(?:\.[^>]*)?)")
+#: Flow settings that have an effect even if the flow is disabled.
+_HEARTBEAT_KEY: Final = re.compile(r"\.(?:emit\.)?heartbeats\.")
+#: The largest numbers of misspelt settings to report, and of clusters that a global `enabled` joins.
+_MAX_NOTES, _MAX_CLUSTERS = 20, 50
+#: The settings that affect routing.
+_ROUTING_KEYS: Final = (
+    "clusters",
+    "topics",
+    "topics.exclude",
+    "topics.blacklist",
+    "replication.policy.class",
+    "replication.policy.separator",
+    "topic.filter.class",
+    "enabled",
+)
+
+
+def read(file: File, context: ReaderContext) -> BrokerBuilder:
+    """Read an ``mm2.properties`` or a connector file. Bad content becomes a problem, never an exception."""
+    text, problems, is_text = read_text(file.data, file.name, latin1=True)
+    broker = BrokerBuilder("mm2", [(file.name, text)], problems=problems, id=context.id, shares_nodes=True)
+    if is_text and is_connector(text.text.encode("utf-8", "replace")):
+        add_connectors(broker, connectors_in(broker, file.name, text), context)
+    elif is_text:
+        _Reader(broker, context).run()
+    if not broker.nodes:
+        broker.nodes.append(Node("", TOP))
+    return broker
+
+
+class _Reader(FlowReader):
+    def __init__(self, broker: BrokerBuilder, context: ReaderContext) -> None:
+        super().__init__(broker, context)
+        source, self.partial = mask_template(broker, 0)
+        written = list(read_properties(Text(source)))
+        self.providers.update(
+            provider.text for key, value in written if key.text == "config.providers" for provider in value.items()
+        )
+        self.settings: dict[str, JavaProperty] = {}
+        for key, value in written:
+            name = fill(key.text, context.variables)
+            if PLACEHOLDER.fullmatch(key.text):
+                self.partial = True
+                broker.incomplete(key.at, phrase("generated-settings"), RENDER)
+            # The last value of a key wins.
+            self.settings[name] = JavaProperty(Token(name, key.at), value.substitute(PLACEHOLDER, self.resolve))
+
+    def run(self) -> None:
+        clusters = self.read_clusters()
+        for (source, target), at in self.mentioned_flows(clusters).items():
+            self.flow(source, target, at, clusters)
+        self.report_misspellings(clusters)
+        self.check_interceptors((key, setting.value) for key, setting in self.settings.items())
+        # A global setting is read once for each flow.
+        unique = {(problem.span, problem.message): problem for problem in self.broker.problems}
+        self.broker.problems[:] = unique.values()
+
+    def read_clusters(self) -> dict[str, Token]:
+        """Add a node for each known alias in the setting `clusters`, and return the aliases."""
+        clusters: dict[str, Token] = {}
+        declared = self.settings.get("clusters")
+        if declared is not None:
+            for token in declared.value.items():
+                if self.is_unknown(token, "cluster alias"):
+                    self.partial = True
+                else:
+                    clusters.setdefault(token.text, token)
+        for key, setting in self.settings.items():
+            if key.endswith((*_ROUTING_KEYS, "bootstrap.servers")) and not self.partial:
+                self.partial = self.is_unknown(setting.key, "setting name")
+        is_client = "bootstrap.servers" in self.settings and not any("->" in key for key in self.settings)
+        if declared is None and is_client:
+            message = phrase("client-properties")
+            self.broker.incomplete(TOP, message, "check the connectors, then exclude this file")
+        elif not clusters and not self.partial:
+            at = declared.key.at if declared is not None else TOP
+            self.broker.report(
+                "MOM813",
+                at,
+                phrase("no-clusters"),
+                "add `clusters = A, B` and the servers of each: `A.bootstrap.servers = a.example:9092`",
+            )
+        for name, token in clusters.items():
+            self.cluster(name, token)
+        return clusters
+
+    def mentioned_flows(self, clusters: dict[str, Token]) -> dict[tuple[str, str], At]:
+        """Return the source and target of each flow that has a setting. A global `enabled` applies to every pair."""
+        flows: dict[tuple[str, str], At] = {}
+        for key, setting in self.settings.items():
+            match = _FLOW.fullmatch(key)
+            if match is not None and not unknown_names(key) and not _HEARTBEAT_KEY.search(key):
+                flow = self.flow_of(match[1], key.partition("->")[2], clusters)
+                flows.setdefault(flow, setting.key.at)
+        if "enabled" in self.settings:
+            at = self.settings["enabled"].key.at
+            if len(clusters) > _MAX_CLUSTERS:
+                message = phrase("enabled-cluster-limit", limit=_MAX_CLUSTERS)
+                self.broker.incomplete(at, message, "enable each flow separately")
+            for source, target in permutations(list(clusters)[:_MAX_CLUSTERS], 2):
+                flows.setdefault((source, target), at)
+        return flows
+
+    def flow_of(self, source: str, rest: str, clusters: dict[str, Token]) -> tuple[str, str]:
+        """Return the source and target aliases of a flow setting. An alias may contain dots."""
+        known = [name for name in clusters if rest.startswith(f"{name}.")]
+        return source, max(known, key=len) if known else rest.partition(".")[0]
+
+    def cluster(self, name: str, token: Token) -> None:
+        servers = self.settings.get(f"{name}.bootstrap.servers") or self.settings.get("bootstrap.servers")
+        if servers is None and not self.partial:
+            self.broker.report(
+                "MOM813",
+                token.at,
+                phrase("no-bootstrap-servers", name=name),
+                f"add `{name}.bootstrap.servers = host:9092`",
+                label="no bootstrap.servers",
+            )
+        if servers is not None:
+            check_servers(self.broker, Token(servers.value.text, servers.value.at))
+        self.broker.nodes.append(Node(name, token.at, frozenset(() if servers is None else self.hosts(servers.value))))
+
+    def value(self, flow: str, key: str) -> Value | None:
+        """Return a flow's own value for a setting, else the global value."""
+        setting = self.settings.get(f"{flow}.{key}") or self.settings.get(key)
+        return None if setting is None else setting.value
+
+    def token(self, flow: str, key: str) -> Token | None:
+        """Return `value` as a token."""
+        value = self.value(flow, key)
+        return None if value is None else Token(value.text, value.at)
+
+    def has_worker(self, flow: str, enabled: Value) -> bool:
+        """Return whether MirrorMaker starts a worker for an enabled flow. This test does not trim values."""
+        is_own = f"{flow}.enabled" in self.settings
+        if (is_own and enabled.text.lower() == "true") or self.is_true(flow, "emit.heartbeats.enabled"):
+            return True
+        if is_own:
+            message = phrase("enabled-with-space", flow=flow)
+            self.broker.report("MOM805", enabled.at, message, "remove the white space", label="never used")
+        return False
+
+    def is_enabled(self, source: str, target: str, at: At, clusters: dict[str, Token]) -> bool:
+        """Return whether a flow certainly runs. Report settings for a flow that cannot run."""
+        flow = f"{source}->{target}"
+        missing = next((name for name in (source, target) if name not in clusters), None)
+        enabled = self.value(flow, "enabled")
+        if missing is None and enabled is not None:
+            if source == target or self.is_unknown(enabled, phrase("setting", key="enabled")):
+                return False
+            if not enabled.text.strip("\"' ").lower().startswith("false"):
+                check_flow_values(self.broker, lambda key: self.token(flow, key))
+            return enabled.text.strip().lower() == "true" and self.has_worker(flow, enabled)
+        if self.partial:
+            return False
+        if missing is not None:
+            message = phrase("unlisted-cluster", name=missing, source=source, target=target)
+            help_ = f"correct the alias, or add `{missing}` to `clusters`"
+            report_missing(self.broker, Token(missing, at), message, help_, "unknown cluster")
+        else:
+            message = phrase("flow-disabled", flow=flow)
+            help_ = f"add `{flow}.enabled = true`, or remove the setting"
+            self.broker.report("MOM805", at, message, help_, label="never used")
+        return False
+
+    def flow(self, source: str, target: str, at: At, clusters: dict[str, Token]) -> None:
+        """Add the link for a flow if it is enabled and its topic names are known."""
+        flow = f"{source}->{target}"
+        if not self.is_enabled(source, target, at, clusters):
+            return
+        enabled = self.settings.get(f"{flow}.enabled")
+        place = enabled.key.at.to(enabled.value.at) if enabled is not None else at
+        shared = self.settings.get("security.protocol")
+        protocols = [self.settings.get(f"{alias}.security.protocol", shared) for alias in (source, target)]
+        is_tls = all(protocol is not None and "SSL" in protocol.value.text.upper() for protocol in protocols)
+        if read := self.read_flow(flow, source, target, place, is_tls=is_tls):
+            emits = any(self.is_true(name, "emit.heartbeats.enabled") for name in (flow, f"{target}->{source}"))
+            self.add_flow(read._replace(emits=emits))
+
+    def created_topics(self, flow: str, source: str, target: str, place: At) -> Iterator[CreatedTopics]:
+        """Add the topics of the flow's Connect worker. A global setting overrides the target's own."""
+        yield from super().created_topics(flow, source, target, place)
+        for kind, topic in (("offset", "offsets"), ("config", "configs"), ("status", "status")):
+            key = f"{kind}.storage.replication.factor"
+            name = next((name for name in (key, f"{target}.{key}") if name in self.settings), key)
+            value = self.settings[name].value if name in self.settings else None
+            yield self.created(f"mm2-{topic}.{source}.internal", name, value, "3", place)
+
+    def has_own_topics(self, flow: str) -> bool:
+        return f"{flow}.topics" in self.settings
+
+    def report_misspellings(self, clusters: dict[str, Token]) -> None:
+        """Report keys that resemble a routing setting. Kafka has hundreds of other settings, which are ignored."""
+        from difflib import get_close_matches
+
+        reported = 0
+        for key, setting in list(self.settings.items())[:2000]:
+            _, arrow, rest = key.partition("->")
+            name = rest[len(self.flow_of("", rest, clusters)[1]) + 1 :] if arrow else key
+            if len(name) > 40 or support_of("mm2").find("flow", name):
+                continue
+            near = get_close_matches(name, _ROUTING_KEYS if arrow else _ROUTING_KEYS[:-1], 1, 0.85)
+            if near and reported < _MAX_NOTES:
+                reported += 1
+                self.report_misspelling(setting.key, near[0])
+
+    def report_misspelling(self, key: Token, meant: str) -> None:
+        """Report an unknown key. No Kafka version reads a quoted key, so that one is reported as unused."""
+        if key.text.strip("\"'") == meant:
+            message = phrase("quoted-property", key=key.text)
+            help_ = "remove the line, or remove its quotes and check the file again"
+            self.broker.report("MOM805", key.at, message, help_, label="never used", severity=Severity.NOTE)
+        else:
+            message = phrase("unknown-property", key=key.text[:80], meant=meant)
+            self.broker.report("MOM814", key.at, message, "check the spelling; momlint ignores this setting")

@@ -1,0 +1,159 @@
+"""Translates the connectors of MSK Connect and the replication flows of Aiven to Kafka Connect API calls."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from momlint.base.labels import reserve
+from momlint.base.phrasing import phrase
+from momlint.readers.formats.containers import ApiRequest, Container
+from momlint.readers.formats.filesystem import ContainerFiles
+from momlint.readers.formats.model import Service
+from momlint.readers.formats.resource_sets import ResourceSet
+from momlint.readers.formats.resources import Attribute, Attributes, Resource, references_in
+from momlint.readers.formats.strings import LocatedString
+from momlint.readers.products.kafka.packaging.managed_clusters import aiven_server, is_managed
+from momlint.source.values import Scalar, Table, folder_of, table_of
+
+#: The connector setting for each argument of an Aiven flow.
+_FLOW_SETTINGS: Final = {
+    "source_cluster": "source.cluster.alias",
+    "target_cluster": "target.cluster.alias",
+    "enable": "enabled",
+    "topics": "topics",
+    "topics_blacklist": "topics.exclude",
+    "replication_policy_class": "replication.policy.class",
+}
+#: The domain of a host name that a cloud service assigns, as in ``b-1.main.kafka.eu-west-1.amazonaws.com``.
+_ASSIGNED_HOST: Final = re.compile(r"\.(?:kafka[\w.-]*\.amazonaws\.com|confluent\.cloud|aivencloud\.com)\b")
+
+
+class _Mirror(NamedTuple):
+    """The connectors of one resource. The first copies the topics, and is None if its settings are unknown."""
+
+    resource: Resource
+    configs: Sequence[Table | None]
+    #: The bootstrap servers of the worker.
+    worker: Scalar | None = None
+
+
+def read(module: ResourceSet) -> None:
+    """Add a worker for each resource that may replicate topics."""
+    connectors = map(_connector, module.of_type("aws_mskconnect_connector"))
+    flows = (_flow(flow, module) for flow in module.of_type("aiven_mirrormaker_replication_flow"))
+    mirrors = [mirror for mirror in (*connectors, *flows) if _may_replicate(mirror.configs[0])]
+    for mirror in mirrors:
+        if mirror.resource.doubt:
+            module.project.problems.append(mirror.resource.doubt)
+        else:
+            _add_worker(mirror, module)
+    servers = [server for mirror in mirrors for server in _servers(mirror)]
+    # Two mirrors may form a loop through a cluster that one names by its attribute, and the other by its host.
+    if len(mirrors) > 1 and any(is_managed(server.value) for server in servers):
+        help_ = "refer to the cluster's attribute, or suppress this note if the module does not create the cluster"
+        assigned = (server for server in servers if _ASSIGNED_HOST.search(server.value))
+        module.project.problems += (server.problem(phrase("assigned-cluster-host"), help_) for server in assigned)
+
+
+def _may_replicate(config: Table | None) -> bool:
+    if config is None or any(key.startswith(("source.cluster.", "src.kafka.")) for key in config):
+        return True
+    return "MirrorSource" in config.string("connector.class")
+
+
+def _servers(mirror: _Mirror) -> Iterator[Scalar]:
+    config = mirror.configs[0] or Table()
+    yield from (server for key in config if key.endswith("bootstrap.servers") and (server := config.scalar(key)))
+    if mirror.worker:
+        yield mirror.worker
+
+
+def _add_worker(mirror: _Mirror, module: ResourceSet) -> None:
+    at, services = mirror.resource.name, module.project.services
+    name = at.with_value(reserve(at.value, {service.name for service in services}))
+    requests = []
+    for suffix, config in zip(("", " heartbeats"), mirror.configs, strict=False):
+        path = (at.with_value("connectors"), name.with_value(name.value + suffix), at.with_value("config"))
+        requests.append(ApiRequest("PUT", path, config, at))
+    environment = {"CONNECT_BOOTSTRAP_SERVERS": mirror.worker.sourced()} if mirror.worker else {}
+    container = Container(
+        service=name.sourced(),
+        image="mm2",
+        entrypoint=(),
+        command=(),
+        environment=environment,
+        paths=(),
+        opaque=(),
+        product="mm2",
+        requests=requests,
+    )
+    services.append(Service(name.value, container, ContainerFiles((), "/", module.access)))
+
+
+def _connector(resource: Resource) -> _Mirror:
+    settings = resource.attributes.get("connector_configuration")
+    if not isinstance(settings, Attributes):
+        return _Mirror(resource, [None])
+    config = table_of(**{key: value for key in settings if (value := _scalar(settings, key))})
+    cluster = _block(_block(resource.attributes, "kafka_cluster"), "apache_kafka_cluster")
+    return _Mirror(resource, [config], _scalar(cluster, "bootstrap_servers"))
+
+
+def _flow(flow: Resource, module: ResourceSet) -> _Mirror:
+    at, arguments = flow.name, flow.attributes
+    # The provider does not document which topics a flow without `topics` copies.
+    settings = {"connector.class": at.with_value("MirrorSourceConnector"), "topics": at.with_value("${topics}")}
+    settings |= {key: value for name, key in _FLOW_SETTINGS.items() if (value := _scalar(arguments, name))}
+    for end in ("source", "target"):
+        if alias := _scalar(arguments, f"{end}_cluster"):
+            servers = {*_integrated_servers(alias.value, flow, module)}
+            address = servers.pop() if len(servers) == 1 else f"${{{flow.address}.{end}_cluster}}"
+            settings[f"{end}.cluster.bootstrap.servers"] = alias.with_value(
+                module.variables.get(address[2:-1], address)
+            )
+    heartbeats = {
+        "connector.class": at.with_value("MirrorHeartbeatConnector"),
+        "emit.heartbeats.enabled": _scalar(arguments, "emit_heartbeats_enabled") or at.with_value("false"),
+    }
+    return _Mirror(flow, [table_of(**settings), table_of(**heartbeats)])
+
+
+def _integrated_servers(alias: str, flow: Resource, module: ResourceSet) -> Iterator[str]:
+    """Yield the servers of each cluster that an integration gives this alias in the service of a flow."""
+    for integration in module.of_type("aiven_service_integration"):
+        arguments = integration.attributes
+        if _block(arguments, "kafka_mirrormaker_user_config").known("cluster_alias") != alias:
+            continue
+        if arguments.get("destination_service_name") != flow.attributes.get("service_name"):
+            continue
+        if service := arguments.known("source_service_name"):
+            project = arguments.known("source_project_name") or arguments.known("project")
+            yield aiven_server(folder_of(module.project.file), project, service)
+        for reference in references_in(arguments.get("source_endpoint_id")):
+            for endpoint in module.find(reference):
+                if servers := _scalar(_block(endpoint.attributes, "external_kafka_user_config"), "bootstrap_servers"):
+                    yield servers.value
+
+
+def _block(parent: Attributes, name: str) -> Attributes:
+    """Return the first nested block with a name, or an empty one."""
+    blocks = parent.get(name)
+    if isinstance(blocks, tuple) and blocks and isinstance(blocks[0], Attributes):
+        return blocks[0]
+    return Attributes({}, lambda _name: None)
+
+
+def _scalar(attributes: Attributes, name: str) -> Scalar | None:
+    """Return a string, or a list of strings with commas between them, at its source."""
+    value = attributes.get(name)
+    if value is None:
+        return None
+    items: Sequence[Attribute] = value if isinstance(value, tuple) else [value]
+    texts = (str(item) if isinstance(item, LocatedString) else f"${{{name}}}" for item in items)
+    at = attributes.at[name]
+    # The entries of a map share the location of the whole map.
+    entry = re.compile(rf'(?m)(?:^|[{{,])[ \t]*"?{re.escape(name)}"? *[=:] *("[^"\n]*"|[^\s,}}]+)')
+    match = entry.search(at.source.text.text, at.start, at.end)
+    return Scalar(",".join(texts), at.source, *(match.span(1) if match else (at.start, at.end)))

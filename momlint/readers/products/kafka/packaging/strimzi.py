@@ -1,0 +1,191 @@
+"""Translates Strimzi's replication resources to Kafka Connect API calls and MirrorMaker 1 settings."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from momlint.base.phrasing import phrase
+from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster, Pod
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, tables
+from momlint.readers.products.catalogues.resources import resource_problems
+from momlint.readers.products.kafka.mirrors.hosts import NAMESPACE
+from momlint.readers.products.kafka.mirrors.legacy import STRIMZI
+from momlint.readers.products.kafka.mirrors.sizes import CLUSTER_LIMIT, WORKER_LIMIT
+from momlint.readers.products.kafka.packaging.kafka_users import message_limit, rights_of
+from momlint.readers.products.kafka.packaging.mirror_workers import Workers
+from momlint.readers.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP
+from momlint.source.gaps import as_fault
+from momlint.source.template_variables import unknown_names
+from momlint.source.values import Invalid, Scalar, Table, overlaid, table_of
+
+#: The connector setting for each field of a mirror. Later fields win.
+_PATTERNS = {
+    "topicsPattern": "topics",
+    "topicsBlacklistPattern": "topics.exclude",
+    "topicsExcludePattern": "topics.exclude",
+}
+#: Matches the connector settings that override the servers or the login of a client.
+_OTHER_LOGIN = re.compile(r"(?:producer|consumer|override|cluster)\.(?:sasl|ssl)|(?:consumer|override)\.bootstrap")
+
+
+def read(cluster: KubernetesCluster) -> None:
+    """Add a worker for each resource that replicates topics."""
+    for resource in cluster.of_kind("KafkaMirrorMaker2"):
+        with cluster.reading(resource):
+            pod = _worker(resource, resource.spec)
+            for mirror in tables(resource.spec, "mirrors"):
+                pod.requests += _mirror(mirror, pod, cluster)
+            _add(cluster, pod)
+    workers = Workers()
+    for pod in [candidate for candidate in cluster.pods if candidate.owner.kind == "KafkaMirrorMaker2"]:
+        with cluster.reading(pod.owner):
+            workers.check(pod)
+    for resource in cluster.of_kind("KafkaConnector"):
+        with cluster.reading(resource):
+            _add(cluster, _connector(resource, cluster))
+    for resource in cluster.of_kind("KafkaMirrorMaker"):
+        with cluster.reading(resource):
+            if resource.spec.string("replicas") != "0":
+                cluster.pods.append(_legacy(resource))
+    for pod in cluster.pods:
+        if pod.owner.kind in ("KafkaMirrorMaker2", "KafkaConnector", "KafkaMirrorMaker"):
+            pod.problems += resource_problems(CATALOGUE, GROUP, pod.owner, cluster)
+
+
+def _legacy(resource: KubernetesObject) -> Pod:
+    """Return a MirrorMaker 1 process. Its variables hold the topic pattern and the client settings."""
+    spec = resource.spec
+    topics = spec.scalar("include") or spec.scalar("whitelist")
+    if topics is None or not topics.value:
+        raise Invalid(resource.name, phrase("no-include-list"))
+    pod = _worker(resource, spec)
+    pod.environment[f"{STRIMZI}include"] = topics
+    for name in ("consumer", "producer"):
+        client = spec.table(name)
+        settings = {**_connection(client), "group.id": client.scalar("groupId")}
+        pod.environment |= {f"{STRIMZI}{name}.{key}": setting for key, setting in settings.items() if setting}
+    return pod
+
+
+def _add(cluster: KubernetesCluster, pod: Pod) -> None:
+    if pod.requests or pod.problems:
+        cluster.pods.append(pod)
+
+
+def _worker(resource: KubernetesObject, spec: Table) -> Pod:
+    """Return a worker with the variables that config providers can read, and an image that states its version."""
+    pod = Pod(resource, resource.name.value, product="mm2", image=f"apache/kafka:{spec.string('version') or 'latest'}")
+    containers = map(spec.table("template").table, ("connectContainer", "mirrorMakerContainer"))
+    holders = spec.table("externalConfiguration"), *containers
+    pod.container.put(
+        resource.name.with_value("env"), [variable for holder in holders for variable in tables(holder, "env")]
+    )
+    pod.environment[NAMESPACE] = resource.name.with_value(resource.namespace)
+    return pod
+
+
+def _connector(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:
+    """Return a worker for a ``KafkaConnector``, with the settings of the ``KafkaConnect`` that its label names."""
+    labels = resource.body.table("metadata").table("labels")
+    name = next((labels.string(key) for key in labels if key.endswith("/cluster")), "")
+    connect = cluster.find("KafkaConnect", name, resource.namespace)
+    worker = Table() if connect is None else connect.spec
+    pod = _worker(resource, worker)
+    if servers := worker.table("config").scalar("producer.bootstrap.servers") or worker.scalar("bootstrapServers"):
+        pod.environment["CONNECT_BOOTSTRAP_SERVERS"] = servers
+    if class_ := resource.spec.scalar("class"):
+        config = overlaid(resource.spec.table("config"), table_of(**{"connector.class": class_}))
+        if connect is not None:
+            _add_rights(config, "target", rights_of(cluster, connect, worker, is_worker=True))
+            _add_limits(config, cluster, connect, worker.string("bootstrapServers"), [worker])
+        pod.requests += _requests(resource.name, config, resource.spec, worker)
+    return pod
+
+
+def _mirror(mirror: Table, pod: Pod, cluster: KubernetesCluster) -> Iterator[ApiRequest]:
+    """Yield the calls for one mirror. Without `sourceConnector`, the operator replicates no topics."""
+    if mirror.get("sourceConnector") is None:
+        return
+    at, spec = mirror.at["sourceConnector"], pod.owner.spec
+    source = mirror.table("source") or _listed(mirror.scalar("sourceCluster"), at, pod)
+    target = spec.table("target") or _listed(mirror.scalar("targetCluster") or spec.scalar("connectCluster"), at, pod)
+    if source is None or target is None:
+        return
+    connector = mirror.table("sourceConnector")
+    fields = {key: value for field, key in _PATTERNS.items() if (value := mirror.scalar(field))}
+    fields["connector.class"] = at.with_value("MirrorSourceConnector")
+    config = overlaid(_end("source", source), _end("target", target), connector.table("config"), table_of(**fields))
+    connect_alias = spec.string("connectCluster") or spec.table("target").string("alias")
+    for end, client in (("source", source), ("target", target)):
+        _add_rights(
+            config, end, rights_of(cluster, pod.owner, client, is_worker=client.string("alias") == connect_alias)
+        )
+    workers = [
+        spec,
+        *(client for client in (target, *tables(spec, "clusters")) if client.string("alias") == connect_alias),
+    ]
+    _add_limits(config, cluster, pod.owner, target.string("bootstrapServers"), workers)
+    yield from _requests(at.with_value(f"{source.string('alias')}->{target.string('alias')}"), config, connector, spec)
+    # The resource lists all its connectors, so a missing one is known to emit no heartbeats.
+    heartbeats, class_ = mirror.table("heartbeatConnector"), at.with_value("MirrorHeartbeatConnector")
+    fields = {"connector.class": class_, "emit.heartbeats.enabled": at.with_value(str("heartbeatConnector" in mirror))}
+    name = at.with_value(f"{source.string('alias')} heartbeats")
+    yield from _requests(name, overlaid(table_of(**fields), heartbeats.table("config")), heartbeats, spec)
+
+
+def _add_rights(config: Table, end: str, rights: Table | None) -> None:
+    """Add the rights of a connector's user at one end, unless a setting may select another user or cluster."""
+    if rights and not any(map(_OTHER_LOGIN.search, config)):
+        config.put(rights.at["user"].with_value(f"{end}.cluster.rights"), rights)
+
+
+def _add_limits(
+    config: Table, cluster: KubernetesCluster, owner: KubernetesObject, target: str, workers: list[Table]
+) -> None:
+    """Add the size limits of a connector's clusters, and of the worker whose settings are in one of `workers`."""
+    at = config.at["connector.class"]
+    if any(key.endswith("bootstrap.servers") and ".cluster." not in key for key in config):
+        return  # A client may use another cluster.
+    for end, servers in (("source", config.string("source.cluster.bootstrap.servers")), ("target", target)):
+        if limit := message_limit(cluster, owner, servers):
+            config.put(at.with_value(CLUSTER_LIMIT.format(end=end)), limit)
+    stated = (worker.table("config").scalar("producer.max.request.size") for worker in workers)
+    config.put(at.with_value(WORKER_LIMIT), next(filter(None, stated), at.with_value("")))
+
+
+def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
+    """Return the entry of `clusters` that has an alias, as API versions before v1 need. Report a missing one."""
+    if alias is None:
+        raise Invalid(mirror, phrase("mirror-without-clusters"))
+    clusters = {entry.string("alias"): entry for entry in tables(pod.owner.spec, "clusters")}
+    if alias.value not in clusters:
+        problem = alias.problem(
+            phrase("unknown-alias", alias=alias.value[:80]), "correct the alias, or add the cluster"
+        )
+        is_certain = not unknown_names(" ".join([alias.value, *clusters]))
+        pod.problems.append(as_fault(problem, "MOM808") if is_certain else problem)
+    return clusters.get(alias.value)
+
+
+def _end(end: str, cluster: Table) -> Table:
+    """Return the connector settings for the ``source`` or ``target`` cluster."""
+    settings = {"alias": cluster.scalar("alias"), **_connection(cluster)}
+    return table_of(**{f"{end}.cluster.{key}": value for key, value in settings.items() if value})
+
+
+def _connection(client: Table) -> dict[str, Scalar | None]:
+    protocol = None if client.get("tls") is None else client.at["tls"].with_value("SSL")
+    return {"bootstrap.servers": client.scalar("bootstrapServers"), "security.protocol": protocol}
+
+
+def _requests(name: Scalar, config: Table, connector: Table, worker: Table) -> Iterator[ApiRequest]:
+    """Yield the calls that create a connector, and that stop it if it is paused or has no worker."""
+    path = name.with_value("connectors"), name
+    yield ApiRequest("PUT", (*path, name.with_value("config")), config, name)
+    state = connector.string("state")
+    if not state and connector.string("pause").lower() == "true":
+        state = "paused"
+    if state in ("paused", "stopped") or worker.string("replicas") == "0":
+        yield ApiRequest("PUT", (*path, name.with_value("stop")), None, name)

@@ -1,0 +1,131 @@
+"""Applies the ACLs of the remote brokers to a bridge, which may have a standby address.
+
+A route has one set of filters for all its addresses. The result is therefore exact only if their ACLs agree.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from momlint.model.network.addresses import Address
+from momlint.model.network.model import Filter, Route
+from momlint.model.network.rights import Grant, Login, RouteVia
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.mqtt.acl import permissions, refusing_rule, restrict
+from momlint.readers.products.mqtt.connections import refuses_user
+from momlint.readers.products.mqtt.filters import covers, published
+from momlint.readers.products.mqtt.rights import topic_logins, will_login
+from momlint.readers.products.mqtt.samples import has_sample
+from momlint.readers.products.mqtt.server import ListenerAccess, server_of
+
+
+class BridgeTarget(NamedTuple):
+    """The broker and the port that an address of a bridge leads to. `name` is the broker's name in reports."""
+
+    address: Address
+    broker: BrokerBuilder
+    name: str
+    port: int | None
+
+    @property
+    def access(self) -> ListenerAccess:
+        """Return the access control of the listener."""
+        return server_of(self.broker).access_at(self.port)
+
+
+class Allowed(NamedTuple):
+    """The filters of a route that an ACL certainly allows, and those that it may allow. None means unknown."""
+
+    least: tuple[Filter, ...] | None = None
+    most: tuple[Filter, ...] | None = None
+
+    @property
+    def is_exact(self) -> bool:
+        """Return whether the ACL was evaluated in full."""
+        return self.least is not None and self.least == self.most
+
+
+def with_acls(
+    broker: BrokerBuilder, route: Route, targets: Sequence[BridgeTarget]
+) -> tuple[Route, list[tuple[BridgeTarget, Allowed]]]:
+    """Restrict a route to the topics that its targets allow, and record the rights that it needs.
+
+    Also return the targets whose ACL the route does not express.
+    """
+    limits = [(target, _allowed(broker, route, target.access)) for target in targets]
+    widest = {allowed.most for _, allowed in limits}
+    common = widest.pop() if len(widest) == 1 and len(targets) == len(route.remote.addresses) else None
+    for target, allowed in limits:
+        stopped = None
+        if common is None and allowed.most == ():
+            # The connection succeeds, so the bridge does not leave its first address for a standby.
+            stopped = RouteVia(route.id, None if target.address == route.remote.addresses[0] else target.address)
+        broker.logins += _logins(broker, route, target, stopped)
+    limits = [(target, allowed) for target, allowed in limits if allowed.least != route.filters]
+    if limits and common is not None:
+        route = route._replace(filters=common, unmodelled="is restricted by the remote broker's ACL")
+        limits = [(target, allowed) for target, allowed in limits if not allowed.is_exact]
+    for _, (least, _) in limits:
+        route = route.may_block(() if least is None or any(entry.denied for entry in least) else least)
+    return route, limits
+
+
+def _allowed(broker: BrokerBuilder, route: Route, access: ListenerAccess) -> Allowed:
+    if access.at is None:
+        return Allowed(route.filters, route.filters)
+    action = "write" if route.outward else "read"
+    narrow, wide = (_grants(broker, route, access, action, widen=widen) for widen in (False, True))
+    if narrow is None or wide is None:
+        return Allowed()
+    if any(map(has_sample, route.filters)):
+        return Allowed(route.filters, route.filters) if _allows_any_value(route, narrow) else Allowed()
+    return Allowed(restrict(route, narrow), restrict(route, wide))
+
+
+def _allows_any_value(route: Route, grants: list[Grant]) -> bool:
+    """Return whether an ACL allows all of a route with unknown topics."""
+    remote = [published(entry) if route.outward else entry.pattern for entry in route.filters]
+    wide = [grant.pattern for grant in grants if grant.pattern and "+" not in grant.pattern]
+    return all(grant.allows for grant in grants) and all(any(covers(rule, topic) for rule in wide) for topic in remote)
+
+
+def _grants(
+    broker: BrokerBuilder, route: Route, access: ListenerAccess, action: str, *, widen: bool
+) -> list[Grant] | None:
+    """Return the rights of a route's user at the remote broker, or None if they are unknown."""
+    user = server_of(broker).users.get(route.connection)
+    if access.rules is None or user is None:
+        return None
+    return permissions(access.rules, user, _client_id(broker, route, access), action, widen=widen)
+
+
+def _client_id(broker: BrokerBuilder, route: Route, access: ListenerAccess) -> str | None:
+    server = server_of(broker)
+    return (server.users if access.user_is_client_id else server.client_ids).get(route.connection)
+
+
+def _logins(broker: BrokerBuilder, route: Route, target: BridgeTarget, stopped: RouteVia | None) -> Iterator[Login]:
+    """Yield what a route and the will of its bridge need from an ACL, if its rights are known."""
+    server, remote, access = server_of(broker), server_of(target.broker), target.access
+    user = server.users.get(route.connection)
+    # A start script may change the ACL.
+    if access.at is None or user is None or not remote.has_final_listeners or _lacks_user(target, user):
+        return
+    reading, writing = (_grants(broker, route, access, action, widen=True) for action in ("read", "write"))
+    # A standalone file may get its user when it is deployed.
+    if reading is None or writing is None or not (broker.has_own_network or user):
+        return
+    for login in topic_logins(route, target.name, writing if route.outward else reading):
+        rule = None
+        if access.file is not None and login.missing:
+            rule = refusing_rule(access.file, user, _client_id(broker, route, access), login.missing[0])
+        yield login._replace(refusing_rule=rule, stops=stopped)
+    if (will := server.wills.get(route.bridge)) and not remote.mounts:
+        yield will_login(will, target.name, writing)
+
+
+def _lacks_user(target: BridgeTarget, user: str) -> bool:
+    """Return whether a user does not exist at a target, so that it has no rights to state."""
+    users = next((listener.users for listener in target.broker.listeners if listener.port == target.port), None)
+    return users is not None and refuses_user(users, user)

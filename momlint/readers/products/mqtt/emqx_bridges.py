@@ -1,0 +1,304 @@
+"""Converts the MQTT bridges, connectors and rules of EMQX and NanoMQ to routes.
+
+Bridges to other systems, such as databases, are not routes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
+from momlint.model.network.addresses import Address
+from momlint.model.network.hop_facts import Connection
+from momlint.model.network.locations import At, Token
+from momlint.model.network.model import ClientId, End, Filter, Route
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.config_tree import ConfigEntry, Map, Value
+from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.mqtt.bridge_flag import record_flag
+from momlint.readers.products.mqtt.emqx_connections import connection_of
+from momlint.readers.products.mqtt.emqx_echoes import ConnectorSession, prevent_echoes
+from momlint.readers.products.mqtt.emqx_guarantees import durability_of, with_guarantees
+from momlint.readers.products.mqtt.emqx_republishing import republishing, with_direct_dispatch
+from momlint.readers.products.mqtt.emqx_rules import RuleReader
+from momlint.readers.products.mqtt.emqx_sql import parse_sql
+from momlint.readers.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
+from momlint.readers.products.mqtt.nanomq_entries import ignores_enable, is_usable
+from momlint.readers.products.mqtt.server import server_of
+from momlint.readers.products.settings import (
+    MAX_UNKNOWN,
+    peer_address,
+    refuse,
+    report_unknown_setting,
+)
+from momlint.readers.products.support import support_of
+from momlint.source.gaps import Effect
+from momlint.source.template_variables import unknown_names
+
+
+def read_bridges(broker: BrokerBuilder, root: Map, context: ReaderContext, *, flat: bool) -> None:
+    """Add the routes that a parsed configuration declares. `flat` is true if it has the older format."""
+    _Reader(broker, root, context, flat=flat).run()
+
+
+class _Reader(RuleReader):
+    """Reads each form of link: bridges, the actions and sources of connectors, and NanoMQ's ``repub`` rules.
+
+    A bridge is `guarded` if it uses the No Local option of MQTT 5, which stops the remote broker's echo.
+    """
+
+    def __init__(self, broker: BrokerBuilder, root: Map, context: ReaderContext, *, flat: bool) -> None:
+        super().__init__(broker, root, context)
+        self.flat = flat
+        self.is_nanomq_hocon = broker.kind == "nanomq" and not flat
+        self.unknown: set[str] = set()
+        self.connections: dict[Address, Connection] = {}
+        self.sessions: dict[str, ConnectorSession] = {}
+        #: The first NanoMQ rule with each client id.
+        self.rule_clients: dict[str, str] = {}
+
+    def run(self) -> None:
+        """Add the routes of all bridges, actions, sources and rules, and the connections that those routes use."""
+        for section in ("bridges", "bridge"):
+            bridges = self.block(self.root, section, "mqtt")
+            if bridges and self.broker.kind == "nanomq" and text_of(bridges.get("address")):
+                self.bridge("mqtt", bridges.entries[0], bridges)  # Early releases have one bridge without a name.
+                continue
+            for entry in last_entries(bridges):
+                is_cache = self.broker.kind == "nanomq" and entry.key == "cache"
+                if not is_cache and (block := self.as_map(entry)) is not None:
+                    self.bridge(entry.key, entry, block)
+        for section in ("actions", "sources"):
+            for entry in last_entries(self.block(self.root, section, "mqtt")):
+                if (block := self.as_map(entry)) is not None and self.check_options(block):
+                    self.channel(section, entry, block)
+        repub = self.block(map_of(self.root.get("rules")), "repub")
+        for number, rule in enumerate(self.entries_of(entry_at(repub, "rules")), 1):
+            self.repub(f"repub.{number}", rule)
+        self.broker.routes += with_direct_dispatch([*self.local_routes()], self.direct)
+        self.check_rules()
+        prevent_echoes(self.broker, self.sessions, self.direct, widen=self.context.widen)
+        for connector, channels in self.sessions.values():
+            one_client = value_of(connector.get("pool_size")) == "1"
+            record_flag(self.broker, connector, [*channels], self.context.version, one_client=one_client)
+        self.broker.routes[:] = [route for route in self.broker.routes if route.filters]
+        used = {address for route in self.broker.routes for address in route.addresses()}
+        self.broker.connections += [connection for address, connection in self.connections.items() if address in used]
+
+    def check_options(self, block: Map) -> bool:
+        """Report a bridge's unknown and unmodelled options. Return whether it starts with the broker."""
+        support = support_of(self.broker.kind)
+        for option in block.entries:
+            if (
+                not support.find("bridge", option.key.lower())
+                and option.key not in self.unknown
+                and len(self.unknown) < MAX_UNKNOWN
+            ):
+                self.unknown.add(option.key)
+                report_unknown_setting(self.broker, option.key_at, option.key, " of a bridge")
+        if self.is_nanomq_hocon and ignores_enable(self.context.version):
+            if (switch := block.get("enable")) and is_off(switch):
+                message, help_ = phrase("enable-ignored"), "remove the bridge, or upgrade NanoMQ"
+                self.broker.report("MOM805", switch.at, message, help_, label="never used")
+        # In EMQX, `bridge_mode` is only a protocol flag.
+        elif not self.is_enabled(block, "bridge_mode" if self.flat and self.broker.kind == "nanomq" else "enable"):
+            return False
+        start = text_of(block.get("start_type"))
+        if start is not None and start.text == "manual":
+            self.skip(start.at, phrase("run-time-bridge"), "set `start_type = auto`")
+            return False
+        for option in last_entries(block):
+            if option.key == "hybrid_servers" and is_off(block.get("hybrid_bridging")):
+                continue
+            setting = support.find("bridge", option.key.lower())
+            if setting and setting.status == "not_modelled" and is_set(option):
+                self.skip(option.key_at, phrase("routing-setting", key=option.key))
+        return True
+
+    def bridge(self, name: str, entry: ConfigEntry, block: Map) -> None:
+        """Add the routes and the client id of one bridge."""
+        if not self.check_options(block):
+            return
+        connector = block.get("connector")
+        if (called := text_of(connector)) is not None:
+            connector = entry_at(self.root, "connectors", "mqtt", called.text.lower().removeprefix("mqtt:"))
+        inner = map_of(connector) or block
+        address = self.address(name, inner, entry.key_at)
+        if address is None:
+            return
+        version = text_of(inner.get("proto_ver", "mqtt_version", "proto_version") or block.get("proto_ver"))
+        guarded = False
+        if self.broker.kind == "nanomq" and version is not None:
+            unknown = self.broker.is_unknown(version.text, version.at, "protocol version", effect=Effect.FILTER)
+            guarded = not self.context.widen if unknown else version.text.lower() in ("5", "mqttv5", "v5")
+        outward: list[Filter] = []
+        inward: list[Filter] = []
+        for value in self.usable_entries(block.get("forwards"), outward=True):
+            mount = text_of(block.get("forward_mountpoint", "mountpoint"))
+            outward += self.topic_entry(value, "local_topic", "remote_topic", mount)
+        for value in self.usable_entries(block.get("subscription"), outward=False):
+            guarded &= not (isinstance(value, Map) and is_off(value.get("nolocal")))
+            inward += self.topic_entry(value, "remote_topic", "local_topic", text_of(block.get("receive_mountpoint")))
+        for side, filters, source, target in (
+            ("egress", outward, "local", "remote"),
+            ("ingress", inward, "remote", "local"),
+        ):
+            part = self.block(block, side)
+            if part is not None and not part.partial:
+                source_block, target_block = self.block(part, source), self.block(part, target)
+                if side == "egress" or entry_at(target_block, "topic"):  # Otherwise only rules receive the messages.
+                    filters.extend(self.mapped(entry_at(source_block, "topic"), entry_at(target_block, "topic")))
+            direction = text_of(block.get("direction"))
+            if direction is not None and side == "egress":
+                self.broker.is_unknown(direction.text, direction.at, "bridge direction")
+            if direction is not None and direction.text.lower() == side:
+                filters.extend(self.mapped(block.get(f"{source}_topic"), block.get(f"{target}_topic")))
+        # EMQX rules can also send messages to a bridge, and republish the messages that it receives.
+        egress, ingress = map_of(block.get("egress")), map_of(block.get("ingress"))
+        if self.broker.kind == "emqx" and not self.flat:
+            outward += self.from_rules(name, entry_at(egress, "remote", "topic") if egress is not None else None)
+            if ingress is not None:
+                inward += self.republished(name, entry_at(ingress, "remote", "topic"))
+        first = len(self.broker.routes)
+        self.add_routes(name, address, outward, inward, entry.key_at, guarded=guarded, blocks=(block, inner))
+        if not guarded:
+            one_client = self.flat or self.broker.kind == "nanomq"
+            numbers = range(first, len(self.broker.routes))
+            record_flag(self.broker, inner, numbers, self.context.version, one_client=one_client)
+        user = text_of(inner.get("username"))
+        if user is not None and not unknown_names(user.text):
+            server_of(self.broker).users.update(dict.fromkeys((name, f"{name} out", f"{name} in"), user.text))
+        client = text_of(block.get("clientid"))
+        # EMQX 5 adds a suffix to the id. An EMQX 4 bridge connects only if it starts automatically.
+        uses_id = self.broker.kind == "nanomq" or (self.flat and value_of(block.get("start_type")) == "auto")
+        # Client ids can be compared only if both the id and the remote broker are known.
+        if client and uses_id and not address.unknown and not unknown_names(client.text):
+            help_ = "give each bridge a unique `clientid`"
+            self.broker.client_ids.append(
+                ClientId(client.text, explicit=True, address=address, at=client.at, advice=help_)
+            )
+
+    def usable_entries(self, entry: ConfigEntry | None, *, outward: bool) -> Iterator[Value]:
+        """Yield the entries of `forwards` or `subscription` that the broker uses."""
+        for value in self.entries_of(entry):
+            if not self.is_nanomq_hocon or is_usable(self.broker, value, self.context.version, outward=outward):
+                yield value
+
+    def add_routes(
+        self,
+        name: str,
+        address: Address,
+        outward: list[Filter],
+        inward: list[Filter],
+        at: At,
+        *,
+        guarded: bool,
+        blocks: tuple[Map, Map],
+    ) -> None:
+        """Add a route for each direction that has filters. `blocks` holds the bridge and its connector."""
+        # `static_clientids` starts a connector only on the nodes that it lists.
+        is_on_every_node = len([*self.entries_of(blocks[1].get("static_clientids"))]) != 1
+        for direction, filters in (("out", outward), ("in", inward)):
+            if not filters:
+                continue
+            first = min(
+                (entry.at for entry in filters), key=lambda location: (location.text, location.line), default=at
+            )
+            route = Route(
+                f"{name}.{direction}",
+                first,
+                direction == "out",
+                tuple(filters),
+                End(addresses=(address,)),
+                connection=name if guarded else f"{name} {direction}",
+                # No Local binds only the remote broker. NanoMQ matches `forwards` against received messages too.
+                echoes=guarded and direction == "in",
+                # EMQX 4 subscribes to its `forwards`. Later versions forward only on the node that gets the message.
+                per_replica=is_on_every_node and (self.flat or direction == "in"),
+                bridge=name,
+                extent=at,
+            )
+            route = route._replace(durability=durability_of(self.broker, route, blocks, is_flat=self.flat))
+            self.broker.routes.append(with_guarantees(route, self.broker.kind, blocks))
+
+    def address(self, name: str, block: Map, at: At) -> Address | None:
+        """Return the address of a bridge or connector, and record its connection. Report a missing address."""
+        server = text_of(block.get("server", "address"))
+        if server is None or not server.text:
+            if not self.root.partial and not block.partial:
+                refuse(self.broker, at, phrase("bridge-without-server", name=name[:80]), 'add `server = "host:1883"`')
+            return None
+        address = peer_address(self.broker, server.text, server.at, "bridge address", self.context.variables)
+        if "," in address.text and not address.unknown:
+            self.skip(server.at, phrase("first-server-only"))
+            address = peer_address(self.broker, address.text.partition(",")[0], server.at, "bridge address", {})
+        if not address.host:
+            refuse(
+                self.broker,
+                server.at,
+                phrase("address-without-host", address=address.text[:80]),
+                'write `server = "host:1883"`',
+            )
+            return None
+        address = address if address.port is not None else address._replace(port=1883)
+        settings = server_of(self.broker)
+        self.connections[address] = connection_of(
+            self.broker, address, block, is_final=settings.has_final_bridges, is_deployed=settings.has_all_logins
+        )
+        return address
+
+    def connector(self, entry: ConfigEntry, block: Map) -> ConfigEntry | None:
+        """Return the connector of an action or source, and report it if it is missing."""
+        connectors, called = self.block(self.root, "connectors", "mqtt"), text_of(block.get("connector"))
+        if called is not None and self.broker.is_unknown(called.text, called.at, "connector name"):
+            return None
+        connector_entry = connectors.get(called.text.lower()) if connectors and called else None
+        parents = self.root, map_of(self.root.get("connectors")), connectors
+        if connector_entry is None and not any(parent.partial for parent in parents if parent):
+            missing, at = called or (entry.key, entry.key_at)
+            message = phrase("unknown-mqtt-connector", name=missing[:80])
+            help_ = "correct the name, or declare the connector"
+            self.broker.report("MOM808", at, message, help_, label="unknown connector", about={"broker": missing})
+        return connector_entry
+
+    def channel(self, section: str, entry: ConfigEntry, block: Map) -> None:
+        """Read an action or a source."""
+        connector_entry = self.connector(entry, block)
+        connector = self.as_map(connector_entry)
+        if connector_entry is None or connector is None or not self.check_options(connector):
+            return
+        address = self.address(connector_entry.key, connector, connector_entry.key_at)
+        if address is None:
+            return
+        topic = entry_at(self.block(block, "parameters"), "topic")
+        outward = list(self.from_rules(entry.key, topic)) if section == "actions" else []
+        inward = list(self.republished(entry.key, topic)) if section == "sources" else []
+        if section == "actions":
+            outward += self.mapped(block.get("local_topic"), topic)
+        elif (local := entry_at(block, "parameters", "local", "topic")) is not None:
+            inward += (mapped._replace(at=local.at) for mapped in self.mapped(topic, local))
+        if outward or inward:
+            name = f"{section}.{entry.key}"
+            self.add_routes(name, address, outward, inward, entry.key_at, guarded=False, blocks=(block, connector))
+            session = self.sessions.setdefault(connector_entry.key, ConnectorSession(connector, {}))
+            session.channels[len(self.broker.routes) - 1] = block
+
+    def repub(self, name: str, rule: Value) -> None:
+        """Read a NanoMQ rule that publishes to a broker."""
+        block = rule if isinstance(rule, Map) else Map(rule.at)
+        sql, target = text_of(block.get("sql")), text_of(block.get("topic"))
+        statement = parse_sql(sql.text if sql else "")
+        if sql is None or target is None or not statement.topics:
+            self.skip(rule.at, phrase("rule-topics-unknown"))
+        elif self.is_enabled(block) and (address := self.address(name, block, rule.at)):
+            self.check_condition(sql, statement)
+            topics = (Token(topic, sql.at) for topic in statement.topics)
+            filters = [entry for topic in topics for entry in self.renamed(topic, target.text, sql.at, "")]
+            if not is_loopback(address.host) or address.port not in self.broker.ports:
+                self.add_routes(name, address, filters, [], rule.at, guarded=False, blocks=(block, block))
+                return
+            # A rule skips the messages of its own client id.
+            client = value_of(block.get("clientid"))
+            group = self.rule_clients.setdefault(client, name) if client else None
+            self.broker.routes.append(republishing(name, sql.at, filters, group))

@@ -1,0 +1,92 @@
+"""Applies EMQX's loop prevention to the actions and sources of a connector.
+
+``no_local`` stops the remote broker's echo. ``direct_dispatch`` hides a received message from the local rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from momlint.base.phrasing import phrase
+from momlint.model.network.locations import At
+from momlint.model.network.model import Route
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.config_tree import ConfigEntry, Map
+from momlint.readers.products.mqtt.filters import overlap, published
+from momlint.readers.products.mqtt.hocon_values import entry_at, is_set, text_of, value_of
+from momlint.readers.products.mqtt.samples import has_sample, may_overlap
+from momlint.readers.products.mqtt.server import server_of
+from momlint.readers.products.settings import NOT_MODELLED
+from momlint.source.gaps import Effect
+from momlint.source.template_variables import unknown_names
+
+
+class ConnectorSession(NamedTuple):
+    """A connector, and the settings of its actions and sources, by the position of their route in the broker."""
+
+    connector: Map
+    channels: dict[int, Map]
+
+
+def prevent_echoes(
+    broker: BrokerBuilder, sessions: Mapping[str, ConnectorSession], direct: Mapping[At, ConfigEntry], *, widen: bool
+) -> None:
+    """Model both settings where the result is exact, and report them elsewhere.
+
+    `direct` holds each ``direct_dispatch`` setting by the source location of its filter. With `widen`, a route whose
+    setting cannot be modelled keeps its filters. Otherwise it forwards nothing.
+    """
+    routes = broker.routes
+    for name, session in sessions.items():
+        no_local = _no_local(broker, session, widen=widen)
+        if no_local or any(entry.at in direct for number in session.channels for entry in routes[number].filters):
+            for number in session.channels:
+                echoes = not (routes[number].outward and no_local)
+                routes[number] = routes[number]._replace(connection=f"connectors.{name}", echoes=echoes)
+        user = text_of(session.connector.get("username"))
+        if user is not None and not unknown_names(user.text):
+            server_of(broker).users.update((routes[number].connection, user.text) for number in session.channels)
+    for number, route in enumerate(routes):
+        settings = [direct[entry.at] for entry in route.filters if entry.at in direct]
+        if not settings:
+            continue
+        others = (other for other in routes if other.outward and other.connection != route.connection)
+        is_direct = [*map(value_of, settings)] == ["true"] * len(route.filters)
+        if is_direct and not any(feeds(route, other) for other in others):
+            routes[number] = route._replace(echoes=False)
+        else:
+            _report(broker, number, settings[0], widen=widen)
+
+
+def _no_local(broker: BrokerBuilder, session: ConnectorSession, *, widen: bool) -> bool:
+    """Return whether No Local stops every echo. Only the first client of a pool subscribes, but all of them publish."""
+    routes = broker.routes
+    actions = [routes[number] for number in session.channels if routes[number].outward]
+    echoed = [
+        (number, entry_at(block, "parameters", "no_local"))
+        for number, block in session.channels.items()
+        if not routes[number].outward and any(feeds(action, routes[number]) for action in actions)
+    ]
+    is_one_client = [value_of(session.connector.get(key)) for key in ("pool_size", "proto_ver")] == ["1", "v5"]
+    if is_one_client and {value_of(entry) for _, entry in echoed} == {"true"}:
+        return True
+    for number, entry in echoed:
+        if entry is not None and is_set(entry):
+            help_ = "set `proto_ver = v5` and `pool_size = 1` on the connector, and `no_local` on all its sources"
+            _report(broker, number, entry, help_, widen=widen)
+    return False
+
+
+def feeds(first: Route, second: Route) -> bool:
+    """Return whether `second` may match a topic that `first` publishes."""
+    # A prefix that ends inside a level cannot be joined to a wildcard.
+    sent = ("#" if entry.add[-1:] not in ("", "/") and not entry.strip else published(entry) for entry in first.filters)
+    meet = may_overlap if any(map(has_sample, first.filters + second.filters)) else overlap
+    return any(meet(filter_, entry.pattern) for filter_ in sent for entry in second.filters)
+
+
+def _report(broker: BrokerBuilder, number: int, entry: ConfigEntry, help_: str = NOT_MODELLED, *, widen: bool) -> None:
+    broker.incomplete(entry.at, phrase("not-modelled", key=entry.key), help_, effect=Effect.FILTER)
+    if not widen:
+        broker.routes[number] = broker.routes[number]._replace(filters=())

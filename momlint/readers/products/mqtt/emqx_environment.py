@@ -1,0 +1,34 @@
+"""Converts the ``EMQX_*`` variables of a container to the highest layer of EMQX's configuration."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.settings import add_text
+from momlint.source.generated import TextBuilder
+from momlint.source.origin import Sourced
+from momlint.source.values import Scalar
+
+#: The variables that define links. A number in the name selects a list item, which is not supported.
+SUPPORTED = r"EMQX_(?!.*__[0-9]+(?:__|$))(?:BRIDGES|CONNECTORS|ACTIONS|SOURCES|RULE_ENGINE)(?:__[\w-]+)?$"
+
+
+def add_environment(broker: BrokerBuilder, environment: Mapping[str, Sourced]) -> int | None:
+    """Add the supported variables to `broker` as HOCON. Return the text's number, or None if there are none."""
+    names = (name for name in sorted(environment) if re.match(SUPPORTED, name) and not name.endswith("PASSWORD"))
+    values = {name: Scalar.of(environment[name]) for name in names if environment[name].value}
+    if not values:
+        return None
+    builder = TextBuilder(next(iter(values.values())))
+    for name, value in values.items():
+        builder.add(name.removeprefix("EMQX_").lower().replace("__", ".") + " = ", value)
+        if value.value.lstrip().startswith(("[", "{", '"')):
+            builder.add(value.value)
+        else:
+            builder.add_json(value._replace(plain=True))
+        builder.add("\n")
+    name = f"{broker.id}/environment.hocon"
+    file, broker.origins[name] = builder.build(name)
+    return add_text(broker, file)

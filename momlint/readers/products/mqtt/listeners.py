@@ -1,0 +1,238 @@
+"""Links MQTT brokers: applies the remote broker's mount points, access control and echoes to each bridge.
+
+`link` runs after all brokers are read. A broker echoes if it sends a bridge's own messages back over that bridge. A
+route that `may_block` has filters that are not certain to pass a message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import phrase
+from momlint.model.network.addresses import Address
+from momlint.model.network.broker import Broker
+from momlint.model.network.locations import At
+from momlint.model.network.model import End, Filter, Route
+from momlint.model.network.peers import Linked, Peers
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.linker import Linker
+from momlint.readers.products.mqtt.attachments import attachment
+from momlint.readers.products.mqtt.bridge_acls import BridgeTarget, with_acls
+from momlint.readers.products.mqtt.bridge_flag import apply_flags
+from momlint.readers.products.mqtt.connections import has_websockets, with_websocket_wording
+from momlint.readers.products.mqtt.copies import MAX_FILTERS, split_copies
+from momlint.readers.products.mqtt.emqx_clusters import report_clusters
+from momlint.readers.products.mqtt.filters import overlap, published
+from momlint.readers.products.mqtt.rights import user_logins, without_system_topics
+from momlint.readers.products.mqtt.samples import mark_uncertain, may_overlap, separate_samples
+from momlint.readers.products.mqtt.server import Echo, MqttServer, server_of
+from momlint.readers.products.mqtt.sessions import with_sessions, with_standby
+from momlint.readers.products.mqtt.user_client_ids import replace_client_ids
+from momlint.readers.products.settings import NOT_MODELLED
+from momlint.readers.products.support import support_of
+from momlint.source.gaps import Effect
+
+
+def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
+    """Adjust the bridges of `brokers` to the brokers that they connect to, and attach other products' clients."""
+    linker = _Linker(brokers, peers)
+    separate_samples(linker.brokers)
+    for broker in linker.brokers:
+        if broker.project and not broker.ports_known:
+            _forget_loopback(broker)
+        replace_client_ids(broker, linker)
+        _add_users(broker, peers.name_of(broker))
+    for broker in linker.brokers:
+        copies = []
+        for route in broker.routes:
+            if route.republishes:
+                copies.append(route._replace(remote=End(broker.id)))
+            else:
+                copies += split_copies(broker, route, linker.broker_at(broker, route.remote.addresses[0]))
+        broker.routes[:] = [linker.connect(broker, route) for route in copies]
+        _skip_republishing(broker, linker)
+        broker.routes[:] = [route for route in broker.routes if route.filters]
+        apply_flags(broker, linker)
+        if broker.seeds and (broker.replicas or 1) > 1:
+            # The remote broker withholds a message only from the connection that sent it, not from the other nodes.
+            broker.routes[:] = [
+                route._replace(echoes=True) if route.outward and not route.republishes else route
+                for route in broker.routes
+            ]
+    mark_uncertain(linker.brokers, linker)
+    for request in linker.requests:
+        if request.protocol == "mqtt":
+            remote = linker.by_id[request.broker]
+            linker.report_incoming(remote)
+            for plugin in server_of(remote).plugins:
+                support_of(remote.kind).check(remote, "general", *plugin)
+            linker.attachments[request] = attachment(request, remote, peers.name_of(remote))
+    report_clusters(linker, linker.reached)
+    return linker.build()
+
+
+class _Linker(Linker):
+    def __init__(self, brokers: Sequence[Broker], peers: Peers) -> None:
+        super().__init__(brokers, peers)
+        #: The ids of the brokers that a bridge or client connects to.
+        self.reached: set[str] = set()
+
+    def report_incoming(self, remote: BrokerBuilder) -> None:
+        """Report the unmodelled settings that matter once something connects to a broker."""
+        if remote.id not in self.reached:
+            self.reached.add(remote.id)
+            for setting in reversed(server_of(remote).incoming):
+                support_of(remote.kind).check(remote, *setting)
+
+    def connect(self, broker: BrokerBuilder, route: Route) -> Route:
+        """Return a route under the settings of the brokers at its addresses."""
+        targets = []
+        for number, address in enumerate(route.remote.addresses):
+            remote = self.broker_at(broker, address)
+            if number == 0:
+                route = with_sessions(broker, route, remote)
+            elif remote is not None:
+                route = with_standby(route, remote)
+            if remote is not None:
+                route, target = self._connect(broker, route, address, remote)
+                targets.append(target)
+        if any(target.access.at for target in targets):
+            route, inexact = with_acls(broker, route, targets)
+            for target, allowed in inexact:
+                _report_access_control(target, is_evaluated=allowed.is_exact)
+        if not (conditional := server_of(broker).conditional):
+            return route
+        unconditional = tuple(entry for entry in route.filters if entry.at not in conditional)
+        return route if unconditional == route.filters else route.may_block(unconditional)
+
+    def _connect(
+        self, broker: BrokerBuilder, route: Route, address: Address, remote: BrokerBuilder
+    ) -> tuple[Route, BridgeTarget]:
+        """Return a route with the echo and the mount point of the remote broker, and the listener that it reaches."""
+        server, port = server_of(remote), self.peers.port_at(broker, address)
+        if has_websockets(remote, port):
+            broker.connections[:] = [
+                with_websocket_wording(connection, address) if connection.address == address else connection
+                for connection in broker.connections
+            ]
+        if remote.ports_known and len(ports := {listener.port for listener in remote.listeners}) == 1:
+            (port,) = ports  # Another port is a published one, which can only lead to this listener.
+        self.report_incoming(remote)
+        if server.stock_acl and not route.outward and not is_loopback(address.host):
+            _check_stock_acl(broker, route, server)
+        route = _with_echo(broker, route, remote)
+        if server.mounts:
+            route = route._replace(filters=_mounted(route, remote, port))
+        peer, is_only = self.peers.name_of(remote), len(route.remote.addresses) == 1
+        if route.outward and is_only and remote.kind == "mosquitto":
+            route, logins = without_system_topics(route, peer)
+            broker.logins += logins
+        return route, BridgeTarget(address, remote, peer, port)
+
+
+def _forget_loopback(broker: BrokerBuilder) -> None:
+    """Drop the loopback restriction of a packaged broker's listeners, which its unread settings may change."""
+    broker.listeners[:] = [listener._replace(loopback=None) for listener in broker.listeners]
+
+
+def _add_users(broker: BrokerBuilder, name: str) -> None:
+    """Record the logins of a broker's own users, unless its listeners have different rules."""
+    server = server_of(broker)
+    access = server.access_at(None)
+    if access.at and access.rules is not None and server.has_final_listeners and broker.is_fully_read:
+        broker.logins += user_logins(access.users, access.rules, access.at, name)
+
+
+def _skip_republishing(broker: BrokerBuilder, linker: Linker) -> None:
+    """Report the loopback bridges that only rename local topics. A bridge that may feed itself remains a self-link."""
+    self_links = {
+        number: route
+        for number, route in enumerate(broker.routes)
+        if not route.republishes
+        and all(
+            is_loopback(address.host) and linker.broker_at(broker, address) is broker
+            for address in route.remote.addresses
+        )
+    }
+    if not self_links:
+        return
+    filters = [entry for route in self_links.values() for entry in route.filters]
+    if len(filters) > MAX_FILTERS or any(
+        may_overlap(published(entry), other.pattern) for entry in filters for other in filters
+    ):
+        return
+    for number, route in self_links.items():
+        message = phrase("bridge-to-itself")
+        help_ = "correct the address if it should reach another broker"
+        _report_once(broker, route.remote.addresses[0].at, message, help_)
+        broker.routes[number] = route._replace(filters=())
+
+
+def _check_stock_acl(broker: BrokerBuilder, route: Route, server: MqttServer) -> None:
+    for entry in route.filters:
+        if server.stock_acl_denies(entry.pattern):
+            message = phrase("default-acl", filter=entry.pattern)
+            _report_once(broker, entry.at, message, "subscribe to a narrower filter, or check the ACL", Effect.FILTER)
+
+
+def _with_echo(broker: BrokerBuilder, route: Route, remote: BrokerBuilder) -> Route:
+    """Mark an outgoing route whose remote broker echoes despite ``try_private``. Report it if that is unknown."""
+    echo = server_of(remote).echo
+    if not route.outward or echo is Echo.SUPPRESSED or route.connection not in server_of(broker).private:
+        return route
+    if echo is Echo.SENT:
+        return route._replace(echoes=True)
+    inward = (other for other in broker.routes if other.connection == route.connection and not other.outward)
+    meet = may_overlap if server_of(broker).has_unknown_topics else overlap
+    if any(
+        meet(published(sent), received.pattern)
+        for other in inward
+        for received in other.filters
+        for sent in route.filters
+    ):
+        message = phrase("possible-echo", product=remote.kind.upper())
+        help_ = "set `bridge_protocol_version mqttv50` on the bridge"
+        if "rsmb" in (broker.kind, remote.kind):  # RSMB has no MQTT 5.
+            help_ = "use different topics in each direction"
+        _report_once(broker, route.at, message, help_)
+    return route
+
+
+def _mounted(route: Route, remote: BrokerBuilder, port: int | None) -> tuple[Filter, ...]:
+    """Add the mount point to incoming topics and strip it from outgoing ones. A bug in 2.0.11 omits the stripping."""
+    mounts, ports = server_of(remote).mounts, remote.ports
+    mount = mounts.get(port) if port in ports else next(iter(mounts.values()), None)
+    if mount is None:
+        return route.filters
+    if port not in ports or len(route.remote.addresses) > 1:
+        message = phrase("mount-point-unknown")
+        _report_once(remote, mount.at, message, NOT_MODELLED)
+        return ()
+    if remote.is_unknown(mount.text, mount.at, "mount point"):
+        return ()
+    if route.outward:
+        return tuple(entry.prefixed(mount.text) for entry in route.filters)
+    if mount.text.endswith("/") or not any(entry.pattern.startswith(("+", "#")) for entry in route.filters):
+        return tuple(
+            entry._replace(pattern=mount.text + entry.pattern, strip="" if entry.to else mount.text + entry.strip)
+            for entry in route.filters
+        )
+    message = phrase("wildcard-after-mount-point")
+    _report_once(remote, mount.at, message, "end the mount point with a slash")
+    return ()
+
+
+def _report_access_control(target: BridgeTarget, *, is_evaluated: bool) -> None:
+    assert target.access.at is not None
+    help_ = NOT_MODELLED
+    if is_evaluated:
+        help_ = "include the broker at each address of the bridge, and give the bridge the same rights at all of them"
+    elif target.broker.kind == "mosquitto":
+        help_ = "provide an `acl_file`, and set the bridge's `remote_username` and `remote_clientid`"
+    _report_once(target.broker, target.access.at, phrase("access-control"), help_, Effect.FILTER)
+
+
+def _report_once(broker: BrokerBuilder, at: At, message: str, help_: str, effect: Effect = Effect.ROUTE) -> None:
+    if not any(problem.span == at.span and problem.message == message for problem in broker.problems):
+        broker.incomplete(at, message, help_, effect=effect)

@@ -1,0 +1,31 @@
+"""Describes where an MQTT broker keeps the messages of sessions and bridges. `stores` turns this into clusters."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Literal, NamedTuple
+
+from momlint.model.facts.stores import DataFolder, StoreSetting
+
+
+class MessageStorage(NamedTuple):
+    """The medium and the folder of some messages. The fields are those of `momlint.model.facts.stores.Store`."""
+
+    medium: Literal["disk", "memory"] | None
+    setting: StoreSetting
+    save_interval: StoreSetting | None = None
+    folder: DataFolder | None = None
+
+
+class Storage(NamedTuple):
+    """The stores of one broker. `sessions` covers its subscribers, and the bridges that pull from it."""
+
+    sessions: MessageStorage
+    #: The backlog of each outgoing bridge that `bridges` does not list.
+    backlog: MessageStorage
+    data: DataFolder | None = None
+    bridges: Mapping[str, MessageStorage] = {}
+    #: The advice for each client id that changes with the container, by the bridge and whether it is outgoing.
+    changing_ids: Mapping[tuple[str, bool], StoreSetting] = {}
+    #: Set if a cluster refuses its clients as soon as one node is down.
+    needs_all_nodes: StoreSetting | None = None

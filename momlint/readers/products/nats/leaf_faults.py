@@ -1,0 +1,123 @@
+"""Reports leaf node cycles and conflicting cluster names."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import TypeAlias
+
+from momlint.base.phrasing import phrase
+from momlint.base.search import shortest_paths
+from momlint.model.network.locations import At
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.nats.meshes import Meshes, block_at
+from momlint.readers.products.nats.server import LeafRemote, server_of
+from momlint.readers.products.nats.validation import assumed
+from momlint.readers.products.refused_links import report_same_name
+
+_Node: TypeAlias = tuple[str, str]
+_Setting: TypeAlias = tuple[BrokerBuilder, At]
+
+
+class Trees:
+    """The connections between NATS clusters, used to detect leaf node cycles.
+
+    They form a forest whose nodes are (cluster, account). Each edge has the location of the setting that adds it.
+    """
+
+    def __init__(self) -> None:
+        self.edges: dict[_Node, list[tuple[_Setting, _Node]]] = defaultdict(list)
+
+    def join(self, cluster: _Node, other: _Node, by: _Setting) -> tuple[_Setting, ...] | None:
+        """Connect two clusters. If that would close a cycle, return the existing path between them instead."""
+        path = dict(shortest_paths(cluster, self.edges.__getitem__)).get(other)
+        if path is None:
+            self.edges[cluster].append((by, other))
+            self.edges[other].append((by, cluster))
+        return path
+
+
+def gateway_forest(mesh: Meshes) -> Trees:
+    """Return the gateway connections between clusters, for each account."""
+    trees = Trees()
+    first: dict[str, BrokerBuilder] = {}
+    for broker in mesh.brokers:
+        first_server = first.setdefault(mesh.meshes.of[broker.id], broker)
+        ends = mesh.clusters.of[first_server.id], mesh.clusters.of[broker.id]
+        if ends[0] == ends[1]:
+            continue
+        setting = broker, server_of(broker).gateway_at or block_at(broker)
+        for account in {node.key for node in first_server.nodes} & {node.key for node in broker.nodes}:
+            trees.join((ends[0], account), (ends[1], account), setting)
+    return trees
+
+
+def report_cycle(mesh: Meshes, broker: BrokerBuilder, leaf: LeafRemote, path: Sequence[_Setting]) -> None:
+    """Report a remote that closes a cycle.
+
+    The server normally detects the loop, disconnects and retries. It does not if two clusters of one supercluster
+    connect to the same hub; messages then loop.
+    """
+    gateways = [(other, at) for other, at in path if server_of(other).gateway_at == at]
+    uplinks = [broker, *(other for other, at in path if (other, at) not in gateways)]
+    meshes = {mesh.meshes.of[server.id] for server in (*uplinks, *(other for other, _ in gateways))}
+    related = tuple(
+        other.related(at, f"this {'gateway' if (other, at) in gateways else 'remote'} is part of the cycle")
+        for other, at in path
+    )
+    if gateways and len(meshes) == 1:
+        code, message = "MOM801", phrase("supercluster-loop")
+        help_ = "keep the leaf node remote in only one of the clusters"
+    else:
+        code, message = "MOM802", phrase("leaf-cycle")
+        help_ = "remove one remote from the cycle: leaf nodes and their hubs must form a tree"
+    broker.report(code, leaf.at, message, help_, label="closes the cycle", related=related)
+
+
+def shares_cluster_name(broker: BrokerBuilder, hub: BrokerBuilder | None) -> bool:
+    """Return whether a hub refuses a leaf node for having the same cluster name, and report that once."""
+    leaf_name, hub_name = server_of(broker).cluster, None if hub is None else server_of(hub).cluster
+    if hub is None or leaf_name is None or hub_name is None or leaf_name.text != hub_name.text:
+        return False
+    version = server_of(hub).version
+    if not version.at_least(2, 9):
+        message = phrase("leaf-cluster-name-unmodelled", assumption=assumed(version))
+        broker.incomplete(leaf_name.at, message, "give each cluster a unique name, as nats-server 2.9 requires")
+        return False
+    if not any(problem.code == "MOM810" and problem.span == leaf_name.at.span for problem in broker.problems):
+        message = phrase("cluster-named-like-hub", name=leaf_name.text)
+        help_ = f"give each cluster a unique name; {assumed(version)}"
+        report_same_name(
+            broker, leaf_name, message, help_, "the hub's name", hub.related(hub_name.at, "the hub's cluster")
+        )
+    return True
+
+
+def report_second(broker: BrokerBuilder, leaf: LeafRemote, first: LeafRemote) -> None:
+    """Report a server's second remote to the same cluster and account."""
+    hosts = {(address.host, address.port) for address in first.addresses}
+    if hosts & {(address.host, address.port) for address in leaf.addresses}:
+        return  # The hub refuses the second connection and keeps the first.
+    broker.report(
+        "MOM802",
+        leaf.at,
+        phrase("second-remote"),
+        "list the cluster's servers in the `urls` of one remote",
+        label="closes the cycle",
+        related=(broker.related(first.at, "the first remote"),),
+    )
+
+
+def check_cluster_names(mesh: Meshes, brokers: Sequence[BrokerBuilder]) -> None:
+    """Report leaf clusters of one hub that have the same name."""
+    first: dict[str, tuple[BrokerBuilder, At]] = {}
+    for broker in brokers:
+        name = server_of(broker).cluster
+        if name is None:
+            continue
+        other, at = first.setdefault(name.text, (broker, name.at))
+        if mesh.clusters.of[other.id] != mesh.clusters.of[broker.id]:
+            message = phrase("duplicate-leaf-cluster-name", name=name.text)
+            help_ = "give each cluster a unique name, or join them with routes if they are one cluster"
+            related = other.related(at, "the same name")
+            report_same_name(broker, name, message, help_, "taken by another cluster", related)

@@ -1,0 +1,80 @@
+"""Describes the calls that create, change and remove JetStream streams.
+
+The path of a request is the client's login, the JetStream domain that it selects, and the stream's name. The body is
+the stream's JSON configuration. A login is a user name, or a text that identifies other credentials.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from urllib.parse import unquote
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem
+from momlint.model.network.addresses import read_address
+from momlint.model.network.locations import TOP
+from momlint.readers.formats.allow_lists import AllowList, not_read, resource_lists
+from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.kubernetes.model.mappings import build
+from momlint.readers.formats.setups import Api, Setup
+from momlint.source.values import Invalid, Scalar, Table, Value
+
+
+class _StreamApi(Api):
+    product = "nats"
+    port = 4222
+    has_shared_replicas = True
+    describes_broker = False
+
+    def find_path(self, path: str, *, has_unknown_base: bool) -> re.Match[str] | None:
+        return None  # The API does not use HTTP.
+
+    def accepts(self, path: str, context: str, *, has_body: bool) -> bool:
+        return False
+
+    def name_of(self, request: ApiRequest) -> str:
+        return request.path[-1].value
+
+    def routes(self, request: ApiRequest) -> bool:
+        return isinstance(request.body, Table) and any(map(request.body.get, ("mirror", "sources", "republish")))
+
+    may_link = defines_links = is_remote_end = routes
+
+
+API = _StreamApi()
+
+
+def setup_for(at: Scalar, urls: str, login: str) -> tuple[Setup, Scalar]:
+    """Return an empty set-up for the first of the comma-separated `urls`, and the login. A URL may hold the login."""
+    url = re.split(r",(?![^,/@]*@)", urls)[0].strip()
+    address = read_address(url if "://" in url else f"nats://{url}", TOP)
+    user = unquote(url.rpartition("://")[2].rpartition("@")[0].partition(":")[0])
+    return Setup(API, at, host=address.host, port=address.port), at.with_value(user or login)
+
+
+def body_of(at: Scalar, **entries: Value) -> Table:
+    """Build a JSON object from the entries that have a value."""
+    present = {key: value for key, value in entries.items() if (value.value if isinstance(value, Scalar) else value)}
+    return build(at, **present)
+
+
+def tables_of(table: Table, key: str) -> list[Table]:
+    """Return the objects in a list. Raise `Invalid` for any other item, such as an unknown value."""
+    items = table.entries(key)
+    if not all(isinstance(item, Table) for item in items):
+        raise Invalid(table.at[key], phrase("must-be-mapping", key=key))
+    return [item for item in items if isinstance(item, Table)]
+
+
+def allowed(section: str) -> AllowList:
+    """Return a section of ``resources.toml``."""
+    return resource_lists(__package__)[section]
+
+
+def unlisted(table: Table, section: str) -> Iterator[Problem]:
+    """Report the keys that a section does not accept, unless they are empty or false."""
+    for key in allowed(section).gaps(table):
+        value = table[key]
+        if value and not (isinstance(value, Scalar) and value.value in ("", "false")):
+            yield not_read(table.at[key], key)

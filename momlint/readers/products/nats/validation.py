@@ -1,0 +1,205 @@
+"""Reports the settings that ``nats-server -t`` refuses (MOM813), and those that momlint does not model (MOM816)."""
+
+from __future__ import annotations
+
+import re
+
+from momlint.base.phrasing import phrase
+from momlint.base.versions import Version, parse_version
+from momlint.model.network.locations import At
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.catalogues import ValueType, catalogue_of
+from momlint.readers.products.catalogues.checking import fault_of, nearest_name
+from momlint.readers.products.config_tree import ConfigEntry, ConfigScalar, Items, Map, Value
+from momlint.readers.products.nats import schema
+from momlint.readers.products.nats.subjects import mapping_fault
+from momlint.readers.products.nats.values import block_of, is_on, known_text, list_of, tokens_of
+from momlint.readers.products.settings import MAX_UNKNOWN, refuse, report_unknown_setting
+from momlint.readers.products.support import support_of
+from momlint.source.template_variables import unknown_names
+
+
+def assumed(version: Version) -> str:
+    """Return the clause that names the version on which a finding depends."""
+    return version.assumed("nats-server", support_of("nats").current)
+
+
+def validate(broker: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_whole: bool) -> None:
+    """Check a parsed file. Unless it `is_whole`, an unknown key may be a variable for another file."""
+    # NATS Streaming embeds a server that accepts unknown settings.
+    is_strict = is_whole and not broker.problems and root.get("streaming", "stan") is None
+    # So does version 1, which was called gnatsd.
+    is_strict &= version.at_least(2) if version.numbers else not broker.file.endswith("gnatsd.conf")
+    _Validator(broker, root, used, version, is_strict=is_strict).section(root, "server")
+
+
+class _Validator:
+    """Compares the parsed settings with the catalogue.
+
+    `used` holds the keys that define variables. Unless `is_strict`, an unknown key need not stop the server.
+    """
+
+    def __init__(self, broker: BrokerBuilder, root: Map, used: set[str], version: Version, *, is_strict: bool) -> None:
+        self.broker, self.used, self.version, self.is_strict = broker, used, version, is_strict
+        self.support = support_of("nats")
+        self.catalogue = catalogue_of("nats")
+        self.release = self.catalogue.releases_for(version)[-1]
+        self.has_leaves = root.get("leafnodes", "leaf") is not None
+        self.reported: set[At] = set()
+        #: Variables let many settings share one value, which is checked only once.
+        self.checked: set[tuple[int, tuple[ValueType, ...]]] = set()
+        self.users: set[str] = set()
+        self.remotes: set[tuple[str, ...]] = set()
+
+    def is_new(self, at: At) -> bool:
+        if at in self.reported or len(self.reported) >= MAX_UNKNOWN:
+            return False
+        self.reported.add(at)
+        return True
+
+    def refuse(self, at: At, reason: str, help_: str) -> None:
+        if self.is_new(at):
+            refuse(self.broker, at, reason, help_)
+
+    def section(self, block: Map, name: str) -> None:
+        reported = len(self.reported)
+        for entry in _effective(block):
+            self.setting(entry, name)
+        if self.is_strict and len(self.reported) == reported:
+            self.combinations(block, name)
+            self.duplicates(block, name)
+            if name == "import":
+                self.import_target(block)
+
+    def setting(self, entry: ConfigEntry, section: str) -> None:
+        """Check that a key of `section` exists in the server's version, is modelled, and has the right type."""
+        key = entry.key.lower()
+        history = self.catalogue.history(f"{section}.{key}")
+        if not history:
+            # A key with an at sign is the rest of a URL, which the reader reports without its password.
+            if entry.key not in self.used and "@" not in key and key not in ("streaming", "stan"):
+                self.unknown(entry, section)
+            return
+        fault = fault_of(self.catalogue, f"{section}.{key}", None, [self.release])
+        if fault is not None:
+            minor = parse_version(fault.release, "").numbers[1]
+            message = phrase("needs-nats-version", key=key, minor=minor, assumption=assumed(self.version))
+            self.refuse(entry.key_at, message, "upgrade the server, or remove the setting")
+        # The settings that are not modelled affect only leaf nodes.
+        if self.has_leaves and is_on(entry) and section in self.support.sections:
+            self.support.check(self.broker, section, key, entry.key_at)
+        if (
+            fault is None
+            and (types := history[self.release].types)
+            and (entry.key == key or entry.key not in self.used)
+        ):
+            self.value(entry.value, types, key)
+
+    def unknown(self, entry: ConfigEntry, section: str) -> None:
+        if not self.is_new(entry.key_at):
+            return
+        key = entry.key[:80]
+        similar = nearest_name(key, schema.keys_in(section), 0.75)
+        help_ = f"did you mean `{similar}`?" if similar else ""
+        if self.version.numbers[:2] > parse_version(self.support.current, "").numbers:
+            message = phrase("unknown-nats-setting", current=self.support.current, key=key)
+            self.broker.incomplete(entry.key_at, message, help_ or "review its effect on routing")
+        elif self.is_strict:
+            reason = phrase("unknown-block-setting", key=key)
+            refuse(self.broker, entry.key_at, reason, help_ or "move it to the right block, or remove it")
+        else:
+            report_unknown_setting(self.broker, entry.key_at, key, help_=help_)
+
+    def value(self, value: Value, types: tuple[ValueType, ...], key: str) -> None:
+        """Check the value of `key`, which needs one of the `types`, and the values inside it."""
+        if (id(value), types) in self.checked or (isinstance(value, ConfigScalar) and unknown_names(value.text)):
+            return
+        self.checked.add((id(value), types))
+        kind = next((value_type.name for value_type in types if schema.fits(value, value_type)), None)
+        if kind is None:
+            clause = f"; {assumed(self.version)}" if types[0].name == "name" else ""
+            self.refuse(value.at, phrase("invalid-value", key=key), f"write {schema.expected(types)}{clause}")
+        elif isinstance(value, Items):
+            item_types = schema.types_named(kind[1:-1])
+            for item in value.values:
+                self.value(item, item_types, key)
+        elif isinstance(value, Map) and kind[0] == "{":
+            self.section(value, kind[1:-1])
+        elif isinstance(value, Map) and kind != "map":
+            for entry in _effective(value):
+                if kind == "accounts":
+                    self.account(entry)
+                else:
+                    self.mapping(entry)
+
+    def account(self, entry: ConfigEntry) -> None:
+        if entry.key == "$G":
+            self.refuse(entry.key_at, phrase("reserved-account"), "choose another name")
+        elif entry.key not in self.used and (self.is_strict or isinstance(entry.value, Map)):
+            self.value(entry.value, schema.types_named("{account}"), "accounts")
+
+    def mapping(self, entry: ConfigEntry) -> None:
+        """Check the destinations of a subject mapping. The weights for each cluster may add up to at most 100."""
+        self.value(entry.value, schema.types_named("string", "{mapping}", "[{mapping}]"), "mappings")
+        weights: dict[str, int] = {}
+        for destination in list_of(entry):
+            target = known_text(destination.get("dest", "destination") if isinstance(destination, Map) else entry)
+            if target and (fault := mapping_fault(entry.key, target.text)):
+                self.refuse(target.at, phrase("invalid-mapping"), fault)
+            weight = known_text(destination.get("weight")) if isinstance(destination, Map) else None
+            if isinstance(destination, Map) and weight and re.fullmatch("[0-9]{1,9}%?", weight.text):
+                cluster = "".join(name.text for name in tokens_of(destination.get("cluster")))
+                weights[cluster] = weights.get(cluster, 0) + int(weight.text.rstrip("%"))
+        if max(weights.values(), default=0) > 100:
+            self.refuse(entry.key_at, phrase("mapping-weights"), "lower the weights")
+
+    def combinations(self, block: Map, section: str) -> None:
+        """Report a block that lacks a required key, or whose keys exclude each other.
+
+        Also report ``users`` or ``token`` in the ``authorization`` of a cluster or a gateway.
+        """
+        for group in map(str.split, schema.REQUIRED.get(section, ())):
+            if block.get(*group) is None:
+                self.refuse(block.at, phrase("entry-lacks-key", key=group[0]), f"add `{group[0]}`")
+        entries = (block.get(*group.split()) for group in schema.EXCLUSIVE.get(section, ()))
+        present = [
+            candidate
+            for candidate in entries
+            if candidate and candidate.key not in self.used and (known_text(candidate) or candidate.key == "users")
+        ]
+        if len(present) > 1:
+            self.refuse(
+                present[1].key_at,
+                phrase("conflicting-keys", key=present[1].key, other_key=present[0].key),
+                "keep one of them",
+            )
+        if section in ("cluster", "gateway") and (entry := block_of(block, "authorization").get("users", "token")):
+            self.refuse(
+                entry.key_at,
+                phrase("key-not-accepted", section=section, key=entry.key),
+                "set one `user` and `password`",
+            )
+
+    def import_target(self, block: Map) -> None:
+        """Report a stream import whose subject ends in a wildcard, unless ``to`` agrees with it on a final ``>``."""
+        subject, to = known_text(block_of(block, "stream").get("subject")), known_text(block.get("to"))
+        if subject and to and subject.text.endswith(">") != to.text.endswith(">") and subject.text.endswith(("*", ">")):
+            self.refuse(to.at, phrase("wildcards-differ"), "keep the wildcards, or use `prefix`")
+
+    def duplicates(self, block: Map, section: str) -> None:
+        """Report a repeated user name. From 2.14, also report remotes with the same URLs, account and credentials."""
+        if section == "user" and (user := known_text(block.get("user", "username"))):
+            if user.text in self.users:
+                self.refuse(user.at, phrase("duplicate-user"), "give each user of the server a unique name")
+            self.users.add(user.text)
+        if section == "remote" and self.version.at_least(2, 14):
+            groups = (("url", "urls"), ("account", "local"), ("creds", "credentials", "nkey", "seed"))
+            identity = tuple(token.text for group in groups for token in tokens_of(block.get(*group)))
+            if identity in self.remotes and not any(map(unknown_names, identity)):
+                self.refuse(block.at, phrase("repeated-remote", assumption=assumed(self.version)), "remove it")
+            self.remotes.add(identity)
+
+
+def _effective(block: Map) -> list[ConfigEntry]:
+    """Return the entries that no later entry replaces."""
+    return list({entry.key: entry for entry in block.entries}.values())

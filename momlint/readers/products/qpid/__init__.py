@@ -1,0 +1,42 @@
+"""Reads Qpid Dispatch and Skupper routers, and links them to each other and to brokers.
+
+This module registers the product. Start with `model`, then `reader`, which builds one router, and `connections`, which
+links the routers. `address_space` and `broker_links` model the messages between a router network and brokers.
+"""
+
+from momlint.model.network.protocols import Family, RouterHooks
+from momlint.readers.products.product import Product, has, has_line
+
+_SECTION = rb"(?:router|listener|connector|autoLink|linkRoute)"
+_SETTING = (
+    rb'\b(?:mode"?\s*:\s*"?(?:interior|edge|standalone)|role"?\s*:\s*"?(?:inter-router|inter-edge|route-container|edge)'
+    rb"|saslMechanisms|authenticatePeer|port: *amqps?)\b"
+)
+
+
+def _detect(data: bytes) -> bool:
+    has_section = has_line(data, _SECTION + rb"\s*\{") or has(data, rb'\[\s*"%s"\s*,\s*\{' % _SECTION)
+    return has_section and has(data, _SETTING)
+
+
+_ROUTING = RouterHooks(
+    f"{__name__}.grouping:links_of",
+    f"{__name__}.grouping:networks",
+    f"{__name__}.address_space:bridged_routers",
+)
+_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, link=f"{__name__}.connections:link", routing=_ROUTING)
+QPID = Product(
+    kind="qpid",
+    title="Qpid Dispatch and Skupper",
+    family=_FAMILY,
+    names=(
+        "qdrouterd.json",
+        "skrouterd.json",
+    ),  # Cyrus SASL also has a qdrouterd.conf, so only that file's content counts.
+    suffixes=(".conf", ".json", ".cfg"),
+    detect=_detect,
+    read=f"{__name__}.reader:read",
+    launch=f"{__name__}.launching:launch",
+    isolation=f"{__name__}.launching:isolation",
+    packaging=f"{__name__}.packaging:PACKAGING",
+)

@@ -1,0 +1,194 @@
+"""Lists the users who can log in to a RabbitMQ node, over AMQP and over MQTT.
+
+The users come from the node's default user, its definitions and its set-up commands. A result of None means that the
+input does not show the answer.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+from typing import Final
+
+from momlint.model.network.passwords import PlainPassword
+from momlint.model.network.users import User, UserList
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.container_files import is_stand_in
+from momlint.readers.products.rabbitmq.access.added_users import doubt_about_users, may_add_users
+from momlint.readers.products.rabbitmq.access.bitnami_user import bitnami_password
+from momlint.readers.products.rabbitmq.model import rabbit
+from momlint.readers.products.rabbitmq.nodes.loading import Loading
+from momlint.readers.products.rabbitmq.nodes.node_config import IMAGE_DEFAULTS, NodeConfig, written_value
+from momlint.source.origin import Sourced
+from momlint.source.template_variables import unknown_names
+
+_GUEST: Final = "guest"
+_ERLANG_LOGINS: Final = r"default_user|default_pass|loopback_users|anonymous|auth_mechanisms|ssl_cert_login"
+
+
+def user_list(broker: BrokerBuilder, config: NodeConfig, loading: Loading) -> UserList:
+    """Return the users of a node.
+
+    The list is extensible, which means that an administrator may add users at run time, unless the boot-time
+    definitions or a set-up script declare the users, or nothing in the repository adds any.
+    """
+    server = rabbit(broker)
+    declared = server.definitions.users
+    users = _default_user(config, loading)
+    for name, password in declared.passwords.items():
+        # A command that adds an existing user fails, and an import replaces the user.
+        is_ambiguous = name in users and name in declared.called and users[name].password != password
+        users[name] = User(None if is_ambiguous else password, services=declared.limited.get(name))
+    for name in declared.deleted:
+        users.pop(name, None)
+    are_all_named = not unknown_names(" ".join(users))
+    is_complete = (
+        config.is_shown
+        and are_all_named
+        and loading.is_loaded is not False
+        and not server.inputs.has_other_rights
+        and not config.erlang_sets(_ERLANG_LOGINS)
+    )
+    is_listed = (
+        _has_known_start(config)
+        and declared.names <= users.keys() | declared.deleted
+        and not server.definitions.partial
+    )
+    setting, doubt = loading.setting, ""
+    if is_listed and not declared.passwords:
+        # Definitions without users leave a new node of the official image with none at all.
+        has_no_user = loading.replaces_defaults and bool(loading.files) and config.distribution == "official"
+        is_listed = (setting is None or has_no_user) and not may_add_users(config.container, config.startup.context)
+        setting, doubt = setting or _default_name(config), doubt_about_users(config.container)
+        if password_setting := _default_password(config):
+            users = {name: user._replace(at=broker.at(password_setting)) for name, user in users.items()}
+    return UserList(
+        broker.at(setting) if setting else None,
+        {name: _restricted(config, name, user) for name, user in users.items()},
+        admits_anonymous=None,
+        is_complete=is_complete,
+        is_extensible=not is_listed,
+        doubt=doubt,
+    )
+
+
+def mqtt_user_list(broker: BrokerBuilder, config: NodeConfig, users: UserList) -> UserList:
+    """Return the logins of MQTT clients, whose user name may start with a virtual host and a colon."""
+    vhosts = {"/", *rabbit(broker).definitions.vhosts}
+    qualified = {f"{vhost}:{name}": user for vhost in vhosts for name, user in users.users.items()}
+    setting = config.settings.get("mqtt.allow_anonymous")
+    return users._replace(
+        at=broker.at(setting) if setting else users.at,
+        users={**qualified, **users.users},
+        admits_anonymous=_admits_anonymous(config, users),
+        is_complete=users.is_complete and config.value("mqtt.ssl_cert_login", "false") == "false",
+        is_extensible=users.is_extensible or rabbit(broker).definitions.open,
+    )
+
+
+def default_administrator(config: NodeConfig, loading: Loading) -> str | None:
+    """Return the user to whom a new node gives all rights, unless a setting or a call may change that."""
+    is_narrowed = any(key.startswith("default_permissions.") for key in config.settings)
+    # Imported definitions, hidden settings or other default permissions may change the user or its rights.
+    if loading.setting or not config.is_shown or is_narrowed or config.erlang_sets("default_(?:user|permissions)"):
+        return None
+    for request in config.container.requests:
+        if request.method == "DELETE" and request.path and request.path[0].value in ("users", "permissions"):
+            return None
+    return next((name for name in _default_user(config, loading) if not unknown_names(name)), None)
+
+
+def _has_known_start(config: NodeConfig) -> bool:
+    """Return whether the input shows all that the image does to the users."""
+    if config.distribution == "official":
+        return config.is_exhaustive and config.has_plain_entrypoint
+    return bitnami_password(config) is not None
+
+
+def _default_name(config: NodeConfig) -> Sourced | None:
+    return config.startup.variable("RABBITMQ_DEFAULT_USER") or config.settings.get("default_user")
+
+
+def _default_password(config: NodeConfig) -> Sourced | None:
+    initial = config.startup.variable("RABBITMQ_DEFAULT_PASS") or config.settings.get("default_pass")
+    return bitnami_password(config) or initial
+
+
+def _default_user(config: NodeConfig, loading: Loading) -> dict[str, User]:
+    """Return the user whom a new node creates. It creates none if it has definitions to load."""
+    if loading.replaces_defaults:
+        return {}
+    name = _default_name(config)
+    password = _default_password(config)
+    if config.distribution == "bitnami":
+        name = config.startup.variable("RABBITMQ_USERNAME") or name
+    if not _has_known_start(config):
+        return {name.value: User()} if name else {}
+    text = _deployed(password) if password else _GUEST
+    # Whether other ways to load definitions keep the default user depends on the release.
+    is_known = text is not None and loading.setting is None and not config.erlang_sets(_ERLANG_LOGINS)
+    user = User(PlainPassword(text) if is_known and text else None)
+    if not name:
+        return {_GUEST: user}
+    return {_deployed(name) or "${user}": user}
+
+
+def _deployed(setting: Sourced) -> str | None:
+    """Return the value of a setting, or None if it is a variable, a placeholder or encrypted."""
+    value = setting.value if _is_encoded(setting) else written_value(setting)
+    return None if value is None or is_stand_in(value) or value.startswith("encrypted:") else value
+
+
+def _is_encoded(setting: Sourced) -> bool:
+    """Return whether a value is written in Base64, as in the ``data`` of a Secret."""
+    encoded = base64.b64encode(setting.value.encode(errors="replace")).decode()
+    return not unknown_names(setting.value) and written_value(setting._replace(value=encoded)) is not None
+
+
+def _restricted(config: NodeConfig, name: str, user: User) -> User:
+    """Apply `loopback_users` to a user. If the result is unknown, drop the password, so that no login is proved."""
+    is_local_only = _is_local_only(config, name)
+    return User() if is_local_only is None else user._replace(is_local_only=is_local_only)
+
+
+def _is_local_only(config: NodeConfig, name: str) -> bool | None:
+    """Return whether `loopback_users` limits a user to connections from the node's own machine."""
+    if config.erlang_sets("loopback_users"):
+        return None
+    if config.value("loopback_users") == "none":
+        return False
+    stated = config.value(f"loopback_users.{name}")
+    if stated and stated != "true":
+        return False if stated == "false" else None
+    if name != _GUEST:
+        # The Bitnami image restricts its default user in some releases, if it writes the configuration.
+        default = config.startup.variable("RABBITMQ_USERNAME", "RABBITMQ_DEFAULT_USER")
+        may_be_restricted = config.distribution == "bitnami" and name == (default.value if default else "user")
+        if stated:
+            return True
+        return None if may_be_restricted and bitnami_password(config) is None else False
+    is_known = config.distribution == "official" and config.is_shown and config.has_plain_entrypoint
+    if not is_known or config.startup.variable("RABBITMQ_CONFIG_FILES"):
+        return None
+    has_defaults = config.has(IMAGE_DEFAULTS)
+    if has_defaults and IMAGE_DEFAULTS not in config.container.paths:
+        return None if stated else False  # The image's file overrides the files that the node reads before it.
+    if has_defaults is None:
+        return None
+    # Any entry replaces the default list, which holds `guest`.
+    return bool(stated) or not any(key.startswith("loopback_users.") for key in config.settings)
+
+
+def _admits_anonymous(config: NodeConfig, users: UserList) -> bool | None:
+    """Return whether an MQTT client needs no user name. The node logs it in with configured credentials."""
+    allowed = config.value("mqtt.allow_anonymous", "true")
+    if allowed == "false" or config.value("anonymous_login_user") == "none":
+        return False
+    is_changed = any(re.match(r"anonymous_login_|mqtt\.default_", key) for key in config.settings)
+    # The rest assumes the default login as `guest`, so no setting may change that login.
+    if allowed != "true" or is_changed or not config.is_exhaustive or config.erlang_sets(_ERLANG_LOGINS):
+        return None
+    guest = users.users.get(_GUEST)
+    if guest is None:
+        return None if users.is_extensible else False
+    return None if guest.password is None or guest.is_local_only else guest.password.matches(_GUEST)

@@ -1,0 +1,92 @@
+"""Names RabbitMQ messages as topics, and writes sets of routing keys as link filters.
+
+A message that is published to the exchange ``orders`` with the key ``eu.paid`` has the topic ``orders.eu.paid``. The
+part before the routing key is the label.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from momlint.model.network.locations import At
+from momlint.model.network.model import Filter
+from momlint.model.network.topics import EVERYTHING, Covering, Words, quoted
+from momlint.readers.products.rabbitmq.exchanges.routing import Entry, KeyFlow
+from momlint.readers.products.rabbitmq.objects.declarations import BUILT_IN
+
+
+class Labels:
+    """Maps publishing targets to topic prefixes: the exchange name, or ``amq.default.<queue>`` for a queue.
+
+    Dots in a name become slashes if another name would otherwise be a prefix of it.
+    """
+
+    def __init__(self, exchanges: Iterable[str], queues: Iterable[str]) -> None:
+        self._exchanges = _PrefixFree(set(exchanges) | set(BUILT_IN))
+        self._queues = _PrefixFree(set(queues))
+
+    def of(self, entry: Entry) -> str:
+        """Return the topic prefix of a publishing target, without a trailing dot."""
+        kind, name, key = entry
+        if kind == "queue":
+            return "amq.default." + self._queues.write(name)
+        label = self._exchanges.write(name)
+        return label if key is None else f"{label}={_escaped(key, '/')}"
+
+
+def _escaped(name: str, separator: str) -> str:
+    return separator.join(quoted(word) or "%" for word in name.split("."))
+
+
+class _PrefixFree:
+    """Escapes names so that none is a dotted prefix of another."""
+
+    def __init__(self, names: set[str]) -> None:
+        # RabbitMQ reserves the prefix `amq.`.
+        names = names - {"amq"}
+        dotted = {".".join(name.split(".")[:end]) for name in names for end in range(1, name.count(".") + 1)}
+        self._ambiguous = names & dotted
+        self._written = {"amq": "amq%"}
+
+    def write(self, name: str) -> str:
+        if name not in self._written:
+            parts = name.split(".")
+            begins_like_another = any(".".join(parts[:end]) in self._ambiguous for end in range(1, len(parts)))
+            is_default = name == "amq.default" or name.startswith("amq.default.")
+            self._written[name] = _escaped(name, "/" if begins_like_another or is_default else ".")
+        return self._written[name]
+
+
+def passes(label: str, flows: Sequence[tuple[KeyFlow, str]], at: At) -> Iterator[Filter]:
+    """Yield the link filters for the messages under the prefix `label`. The first matching filter applies.
+
+    Each flow comes with the prefix that its messages get at the other end of the link.
+    """
+    covering = Covering()
+    excluded = [flow.without for flow, _ in flows if flow.without]
+    for flow, target in sorted(flows, key=lambda pair: bool(pair[0].without)):
+        # Flows with exclusions come last. Before the first of them, deny the keys that they all exclude.
+        if flow.without and excluded:
+            without, excluded = sorted(frozenset.intersection(*excluded)), []
+            denied = [words for words in without if not covering.covers(words)]
+            yield from (Filter(topic_filter(label, words), "", "", at, denied=True) for words in denied)
+            for words in denied:
+                covering.add(words)
+        if covering.add(flow.pattern):
+            yield _pass(label, flow.pattern, target, at)
+
+
+def topic_filter(label: str, words: Words) -> str:
+    """Return the topic filter for a routing key pattern under a prefix."""
+    return ".".join((label, *words))
+
+
+def _pass(label: str, words: Words, target: str, at: At) -> Filter:
+    """Return a link filter that forwards a routing key pattern and replaces the prefix `label` with `target`."""
+    if label == target:
+        return Filter(topic_filter(label, words), "", "", at)
+    if not words:
+        return Filter(label, "", f"{target}.", at)
+    # The key needs at least one word, or the prefix with its dot would not match.
+    pattern = ("*", "#") if words == EVERYTHING else words
+    return Filter(topic_filter(label, pattern), f"{label}.", f"{target}.", at)

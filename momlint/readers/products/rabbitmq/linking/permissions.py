@@ -1,0 +1,168 @@
+"""States the permissions that each federation link and shovel needs, and stops the links that lack one.
+
+A link declares only the exchanges and queues that do not exist. A URI without a host and a user needs no permission.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import cache
+from typing import Final
+
+from momlint.base.phrasing import phrase
+from momlint.model.network.locations import At, Token
+from momlint.model.network.model import Route
+from momlint.model.network.rights import RequiredRight
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.rabbitmq.access.grants import UNKNOWN, VhostRights, key_needs, need_of, rights_of
+from momlint.readers.products.rabbitmq.linking.peers import ResolvedFederation, ResolvedShovel, VhostId, Wiring
+from momlint.readers.products.rabbitmq.model import RabbitTerminus, has_unread_packaging, rabbit
+from momlint.readers.products.rabbitmq.objects.users import ACCESS, ACTIONS
+from momlint.source.gaps import Effect
+
+#: The releases in which a passive declaration needs ``configure``. Later ones accept any permission.
+_STRICT: Final = ((4, 2, 6), (4, 3, 0))
+
+
+def apply_permissions(wiring: Wiring) -> None:
+    """Record the logins of all links. Remove the links that cannot run, and mark those that may not."""
+    permissions = _Permissions(wiring)
+    wiring.pulls = [pull for pull in wiring.pulls if permissions.admit_pull(pull)]
+    wiring.shovels = [*filter(None, map(permissions.admit_shovel, wiring.shovels))]
+    wiring.crossings = [*filter(None, map(permissions.admit_shovel, wiring.crossings))]
+    for broker, at in permissions.doubts:
+        help_ = "check that the link's user may use its exchanges, queues and routing keys"
+        broker.incomplete(at, phrase("link-permission"), help_, effect=Effect.FILTER)
+
+
+class _Permissions:
+    """Compares the needs of each link with the rights of its user."""
+
+    def __init__(self, wiring: Wiring) -> None:
+        self.wiring = wiring
+        self.unread = {broker.id for broker in wiring.brokers if has_unread_packaging(broker)}
+        self.rights: dict[tuple[VhostId, str], VhostRights] = {}
+        #: The links of a mesh need the same permissions from each upstream.
+        self.need = cache(need_of)
+        #: The patterns that may block a link.
+        self.doubts: dict[tuple[BrokerBuilder, At], None] = {}
+        #: The links that use each exchange or queue. Any of them may declare it.
+        self.links: dict[tuple[VhostId, str], set[At]] = {}
+        for vhost_id, end, _ in wiring.uses():
+            self.links.setdefault((vhost_id, end.name.text), set()).add(end.name.at)
+        for pull in wiring.pulls:
+            for _, remote in pull.pairs:
+                self.links.setdefault((pull.source, remote), set()).add(pull.route.at)
+
+    def admit_pull(self, pull: ResolvedFederation) -> bool:
+        """Keep the exchanges or queues that a link may federate, and return whether it still runs."""
+        user, pairs = pull.federation.user, []
+        if user is None or pull.source.broker is None or not pull.pairs:
+            return True
+        for pair in pull.pairs:
+            route = self._log_in(pull.broker, pull.route, pull.source, user, self._pull_needs(pull, *pair))
+            if route is not None:
+                pull.route = route
+                pairs.append(pair)
+        pull.pairs = pairs
+        return bool(pairs)
+
+    def admit_shovel(self, move: ResolvedShovel) -> ResolvedShovel | None:
+        """Return a shovel, or None if it cannot run."""
+        broker, shovel, source, target = move
+        route, is_refused = shovel.route, False
+        for vhost_id, end, needs in (
+            (source, shovel.source, self._source_needs(source, shovel.source)),
+            (target, shovel.target, self._target_needs(target, shovel.target, republishes=shovel.republishes)),
+        ):
+            if vhost_id.broker is not None and end.user is not None:
+                admitted = self._log_in(broker, route, vhost_id, end.user, needs)
+                route, is_refused = admitted or route, is_refused or admitted is None
+        return None if is_refused else move._replace(shovel=shovel._replace(route=route))
+
+    def _pull_needs(self, pull: ResolvedFederation, local: str, remote: str) -> Iterator[RequiredRight]:
+        """Return the permissions that a federation link needs at its upstream for one exchange or queue."""
+        vhost_id, object_kind, downstream = pull.source, pull.federation.what, self.wiring.vhost(pull.target)
+        needs = [self.need("read", object_kind, remote), *self._declaration_needs(vhost_id, object_kind, remote)]
+        if object_kind == "exchange":
+            cluster = rabbit(pull.broker).definitions.cluster
+            suffix = "" if local == remote else f":{local}"
+            suffix = suffix if vhost_id.vhost == pull.target.vhost else f":{pull.target.vhost}:{local}"
+            # The link declares an internal queue and two internal exchanges at the upstream.
+            queue = f"federation: {remote} -> {cluster.text if cluster else UNKNOWN}{suffix}"
+            for kind, name in (("queue", queue), ("exchange", f"{queue} A"), ("exchange", f"{queue} B")):
+                needs += (self.need(action, kind, name, f"federation: {remote} -> ") for action in ACTIONS)
+            needs += self._key_needs(vhost_id, "read", remote, None)
+        # The other names only stand for those that applications may declare.
+        exists = downstream is not None and local in (
+            downstream.exchanges if object_kind == "exchange" else downstream.queues
+        )
+        return (need if exists else need._replace(is_certain=False) for need in needs)
+
+    def _source_needs(self, vhost_id: VhostId, end: RabbitTerminus) -> Iterator[RequiredRight]:
+        yield need_of("read", end.what, end.name.text)
+        yield from self._end_needs(vhost_id, end)
+        if end.what == "exchange":
+            for action in ACTIONS:
+                need = need_of(action, "queue", f"amq.gen-{UNKNOWN}", "amq.gen-")
+                yield need._replace(is_certain=end.protocol == "amqp091")
+            yield from self._key_needs(vhost_id, "read", end.name.text, end.key)
+
+    def _target_needs(self, vhost_id: VhostId, end: RabbitTerminus, *, republishes: bool) -> Iterator[RequiredRight]:
+        if republishes:
+            yield need_of("write", "exchange", UNKNOWN, "")._replace(what=phrase("right-publish"))
+        elif end.what == "queue":
+            yield need_of("write", "exchange", "amq.default")
+            yield from self._end_needs(vhost_id, end)
+        else:
+            yield need_of("write", "exchange", end.name.text)
+        if end.what == "exchange":
+            yield from self._key_needs(vhost_id, "write", end.name.text, end.key)
+
+    def _end_needs(self, vhost_id: VhostId, end: RabbitTerminus) -> Iterator[RequiredRight]:
+        """Yield the needs of a shovel's declarations. Only those of a dynamic AMQP 0-9-1 shovel are certain."""
+        if end.declares or end.protocol != "amqp091":
+            yield need_of("configure", end.what, end.name.text)._replace(is_certain=False)
+        elif end.declares_queue:
+            yield from self._declaration_needs(vhost_id, "queue", end.name.text)
+
+    def _declaration_needs(self, vhost_id: VhostId, what: str, name: str) -> Iterator[RequiredRight]:
+        """Yield the needs of a link that first declares an object passively, and then creates it if it is missing."""
+        definitions, configure = self.wiring.definitions(vhost_id), self.need("configure", what, name)
+        assert definitions is not None
+        vhost = definitions.vhosts[vhost_id.vhost]
+        if name not in (vhost.exchanges if what == "exchange" else vhost.queues):
+            is_listed = not self.wiring.is_partial(vhost_id) and (what == "exchange" or definitions.has_queues)
+            yield configure._replace(is_certain=is_listed and len(self.links.get((vhost_id, name), ())) < 2)
+        version = definitions.version
+        if version.numbers in _STRICT:
+            yield configure
+        elif version.at_least(*_STRICT[0]):
+            is_certain = version.numbers > _STRICT[0]  # A tag such as `4.2` may be an earlier release.
+            yield need_of("write", what, name)._replace(actions=ACTIONS, is_certain=is_certain)
+
+    def _key_needs(self, vhost_id: VhostId, action: str, exchange: str, key: Token | None) -> Iterator[RequiredRight]:
+        return key_needs(self.wiring.vhost(vhost_id), action, exchange, key.text if key else None)
+
+    def _log_in(
+        self, broker: BrokerBuilder, route: Route, vhost_id: VhostId, user: Token, needs: Iterable[RequiredRight]
+    ) -> Route | None:
+        """Record a login, and return the link's route under its permissions. Return None if the link cannot run."""
+        assert vhost_id.broker is not None
+        remote, peers = self.wiring.leaders[vhost_id.broker], self.wiring.linker.peers
+        if (vhost_id, user.text) not in self.rights:
+            self.rights[vhost_id, user.text] = rights_of(remote, vhost_id.vhost, user.text)
+        rights = self.rights[vhost_id, user.text]
+        description = phrase("right-on", action="use", kind="virtual host", name=vhost_id.vhost)
+        access = RequiredRight(
+            (ACCESS,), vhost_id.vhost, description, f"give the user a permission entry for `{vhost_id.vhost}`"
+        )
+        login = rights.login(user.at, peers.name_of(remote), (access, *needs), f"rabbit@{peers.name_of(broker)}")
+        login = login._replace(is_complete=rights.is_complete and remote.id not in self.unread)
+        broker.logins.append(login)
+        if login.missing:
+            return None
+        if not rights.restrictions or (rights.is_exact and login.is_granted):
+            return route
+        self.doubts.update(dict.fromkeys((remote, at) for at in rights.restrictions))
+        return route.may_block()

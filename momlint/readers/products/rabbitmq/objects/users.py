@@ -1,0 +1,110 @@
+"""Reads the passwords and permissions of internal users, and decides whether anything else may grant more."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Final
+
+from momlint.model.network.locations import At, Token
+from momlint.model.network.passwords import Password
+from momlint.model.network.rights import Grant
+from momlint.readers.products.rabbitmq.objects.passwords import has_invalid_hash, password_of
+from momlint.readers.products.rabbitmq.objects.store import DefinitionStore
+from momlint.source.template_variables import unknown_names
+from momlint.source.values import Table
+
+#: Matches a configuration that takes permissions from another back end, or grants them to each new virtual host.
+OTHER_RIGHTS: Final = re.compile(
+    r"(?m)^[^#%\n]*(?:default_users\b|auth_backends(?![\w.]*[ \t]*=[ \t]*(?:rabbit_auth_backend_)?internal\s*$))"
+)
+#: The action of connecting to a virtual host. Any permission entry allows it.
+ACCESS: Final = "access"
+ACTIONS: Final = ("read", "write", "configure")
+
+
+@dataclass(slots=True)
+class RabbitUsers:
+    """The users of one cluster. Names and patterns may have placeholders."""
+
+    #: The pattern of each action by virtual host and user. The action of a topic permission ends with its exchange.
+    patterns: dict[tuple[str, str], dict[str, Token | None]] = field(default_factory=dict)
+    #: The keys of `patterns` that have a placeholder.
+    with_placeholders: list[tuple[str, str]] = field(default_factory=list)
+    #: The users that the input declares or gives a permission.
+    names: set[str] = field(default_factory=set)
+    #: See `DefinitionStore.creators`. The HTTP API gives the creator of a virtual host all rights in it.
+    creators: dict[str, str | None] = field(default_factory=dict)
+    has_permissions: bool = False
+    #: The password of each user that the input creates. It is None if it is unknown, or depends on the order of calls.
+    passwords: dict[str, Password | None] = field(default_factory=dict)
+    #: The services that remain to each user with a limit of 0 connections or channels.
+    limited: dict[str, frozenset[str]] = field(default_factory=dict)
+    #: The location of each imported user whose password hash is not Base64.
+    invalid_hashes: list[At] = field(default_factory=list)
+    #: The users that API calls create or change, and those that they delete.
+    called: set[str] = field(default_factory=set)
+    deleted: set[str] = field(default_factory=set)
+
+    def grants(self, vhost: str, user: str) -> tuple[Grant, ...]:
+        """Return the declared rights of a user in a virtual host."""
+        return tuple(
+            Grant(action, None if pattern is None or unknown_names(pattern.text) else pattern.text)
+            for action, pattern in self.patterns.get((vhost, user), {}).items()
+        )
+
+    def candidates(self, vhost: str, user: str) -> Iterator[tuple[str, str]]:
+        """Yield the keys of `patterns` that apply to a user, or that may do so through a placeholder."""
+        is_known = not unknown_names(f"{vhost} {user}")
+        if is_known and (vhost, user) in self.patterns:
+            yield vhost, user
+        keys = self.with_placeholders if is_known else self.patterns
+        for key in keys:
+            if all(
+                declared == name or unknown_names(f"{declared} {name}")
+                for declared, name in zip(key, (vhost, user), strict=True)
+            ):
+                yield key
+
+
+def read_users(store: DefinitionStore) -> RabbitUsers:
+    """Return the users and permissions that the imports and API calls leave."""
+    users = RabbitUsers(creators=store.creators, has_permissions=store.lists("permissions"))
+    for vhost, entry in store.objects("permissions"):
+        patterns = {action: entry.unchecked(action) for action in ACTIONS}
+        users.patterns[vhost, entry.string("user")] = {**patterns, ACCESS: Token(".*", entry.at)}
+    for vhost, entry in store.objects("topic_permissions"):
+        patterns = {f"{action} {entry.string('exchange')}": entry.unchecked(action) for action in ACTIONS[:2]}
+        users.patterns.setdefault((vhost, entry.string("user")), {}).update(patterns)
+    users.with_placeholders = [key for key in users.patterns if unknown_names(" ".join(key))]
+    users.names = {user for _, user in users.patterns}
+    for root, _ in store.imports:
+        users.names.update(root.names_in("users"))
+    _read_passwords(store, users)
+    return users
+
+
+def _read_passwords(store: DefinitionStore, users: RabbitUsers) -> None:
+    """Record the passwords, connection limits and deletions of the users that imports and API calls declare.
+
+    A password is None if it is unknown, if declarations disagree, or if a call that affects the user is uncertain.
+    """
+    imported = [(user, True) for root, _ in store.imports for user in root.unchecked_children("users")]
+    for user, is_certain in (*imported, *store.called_users):
+        name, password = user.string("name"), password_of(user) if is_certain else None
+        users.passwords[name] = password if users.passwords.get(name, password) == password else None
+    for user, _ in imported:
+        limits = user.child("limits") if isinstance(user.table.get("limits"), Table) else None
+        if limits and limits.string("max-connections") == "0":
+            users.limited[user.string("name")] = frozenset()
+        elif limits and limits.string("max-channels") == "0":
+            users.limited[user.string("name")] = frozenset({"amqp10", "mqtt"})
+    users.invalid_hashes = [user.at for user, _ in imported if has_invalid_hash(user)]
+    users.called = {user.string("name") for user, _ in store.called_users}
+    for name, is_certain in store.deleted_users:
+        if is_certain and name not in users.called:
+            users.passwords.pop(name, None)
+            users.deleted.add(name)
+        elif not is_certain:
+            users.passwords[name] = None

@@ -1,0 +1,138 @@
+"""Translates the resources of the ``cyrilgdn/rabbitmq`` provider to the management API calls that it makes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from momlint.base.phrasing import phrase
+from momlint.readers.formats.config_services import with_symbolic_hosts
+from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.strings import LocatedString
+from momlint.readers.formats.terraform.bodies import Body
+from momlint.readers.formats.terraform.resources import ResourceInstance, as_map
+from momlint.readers.formats.terraform.text_functions import jsondecode
+from momlint.readers.formats.terraform.values import (
+    EvaluationFailure,
+    NotKnown,
+    Unknown,
+    present,
+    to_document,
+    to_scalar,
+)
+from momlint.source.values import Scalar, Table, Value, table_of
+
+#: The API path of each resource, where ``:name`` is an argument, and the block that holds the body.
+RESOURCES = {
+    "rabbitmq_vhost": ("vhosts/:name", ""),
+    "rabbitmq_exchange": ("exchanges/:vhost/:name", "settings"),
+    "rabbitmq_queue": ("queues/:vhost/:name", "settings"),
+    "rabbitmq_binding": ("bindings/:vhost/e/:source/:destination_type/:destination", ""),
+    "rabbitmq_policy": ("policies/:vhost/:name", "policy"),
+    "rabbitmq_operator_policy": ("operator-policies/:vhost/:name", "policy"),
+    "rabbitmq_federation_upstream": ("parameters/federation-upstream/:vhost/:name", "definition"),
+    "rabbitmq_shovel": ("parameters/shovel/:vhost/:name", "info"),
+    "rabbitmq_permissions": ("permissions/:vhost/:user", "permissions"),
+    "rabbitmq_topic_permissions": ("topic-permissions/:vhost/:user", "permissions"),
+}
+#: The provider's defaults, where they affect routing and differ from the API's.
+_DEFAULTS: dict[str, dict[str, Any]] = {
+    "rabbitmq_exchange": {"durable": False, "auto_delete": False},
+    "rabbitmq_queue": {"durable": False, "auto_delete": False},
+    "rabbitmq_binding": {"routing_key": ""},
+}
+#: The arguments whose strings the provider converts to numbers or booleans.
+_TYPED = re.compile(
+    r"durable|auto_delete|priority|max_hops|expires|message_ttl|trust_user_id|.*_(?:count|delay|headers?)"
+)
+_KEY_WORDS = {"source": "src", "destination": "dest", "arguments": "args"}
+
+
+def requests_of(resource: ResourceInstance) -> Iterator[ApiRequest]:
+    """Yield the calls that create a resource. Raise `NotKnown` or `EvaluationFailure` if their structure is unknown."""
+    template, section = RESOURCES[resource.type]
+    at = resource.block.at
+    path = tuple(
+        _segment(resource, word[1:]) if word[0] == ":" else at.with_value(word) for word in template.split("/")
+    )
+    if section and not (present(resource.given(section)) and resource.blocks(section)):
+        raise EvaluationFailure(phrase("missing-block", section=section))
+    blocks = resource.blocks(section) if section else [resource]
+    for block in blocks:
+        body = _body(resource.type, block)
+        if template.startswith("parameters"):
+            value, body = body, Table()
+            body.put(block.block.at.with_value("value"), value)
+        yield ApiRequest("POST" if resource.type == "rabbitmq_binding" else "PUT", path, body, at)
+
+
+def user_request(resource: ResourceInstance) -> ApiRequest:
+    """Return the call that creates a ``rabbitmq_user``. An unknown name or password does not affect routing."""
+    at = resource.block.at
+    name, password = _string_or_placeholder(resource, "name"), _string_or_placeholder(resource, "password")
+    path = at.with_value("users"), name
+    return ApiRequest("PUT", path, table_of(password=password), at, is_certain=not resource.uncertain)
+
+
+def _string_or_placeholder(resource: ResourceInstance, key: str) -> Scalar:
+    at, value = resource.at(key), resource.given(key)
+    return at.with_value(value if isinstance(value, str) else f"${{{key}}}")
+
+
+def _segment(resource: ResourceInstance, name: str) -> Scalar:
+    value = resource[name]
+    if resource.given(name) is None and isinstance(value, Unknown):
+        raise EvaluationFailure(phrase("missing-part", name=name))
+    if name == "destination_type":
+        if present(value) not in ("queue", "exchange"):
+            raise EvaluationFailure(phrase("invalid-destination-type"))
+        value = value[0]
+    return to_scalar(value, resource.at(name))._replace(plain=False)
+
+
+def _body(kind: str, block: Body) -> Table:
+    """Return the request body for a resource of type `kind`, with the provider's defaults and the API's key names.
+
+    `block` is a nested block of the resource, or the resource itself.
+    """
+    template, defaults = RESOURCES[kind][0], _DEFAULTS.get(kind, {})
+    is_parameter = template.startswith("parameters")
+    body = Table()
+    for name in dict.fromkeys((*block, *defaults)):
+        if isinstance(block, ResourceInstance) and name not in (
+            "routing_key",
+            "arguments",
+            "arguments_json",
+            "default_queue_type",
+        ):
+            continue
+        value = defaults.get(name) if block.given(name) is None else as_map(block.given(name))
+        # The provider's client omits the empty fields of a parameter.
+        if value is None or (value in ("", 0, {}) and (is_parameter or name.startswith(("arguments", "default")))):
+            continue
+        key = name.removesuffix("_json")
+        if is_parameter or name == "apply_to":
+            key = "-".join(_KEY_WORDS.get(word, word) for word in name.split("_"))
+        key_at = block.block.arguments[name].name if name in block.block.arguments else block.block.at
+        body.put(key_at.with_value(key), _field(name, value, block.at(name)))
+    return body
+
+
+def _field(name: str, value: Any, at: Scalar) -> Value:
+    """Convert an argument to a field of the request body. A `plain` scalar stands for a number or a boolean."""
+    if name == "arguments_json":
+        try:
+            value = jsondecode(at, value)
+        except NotKnown as missing:
+            value = Unknown(missing.name)
+    field = to_document(with_symbolic_hosts(value) if isinstance(value, LocatedString) else value, at)
+    if isinstance(field, Scalar):
+        return field._replace(
+            plain=bool(_TYPED.fullmatch(name)) or (name.endswith("delete_after") and field.value.isdigit())
+        )
+    if isinstance(field, Table) and name == "definition":
+        for key, entry in field.items():
+            if isinstance(entry, Scalar):
+                field[key] = entry._replace(plain=entry.value.removeprefix("-").isdigit())
+    return field

@@ -1,0 +1,140 @@
+"""Translates the objects of RabbitMQ's Messaging Topology Operator to the API calls that the operator makes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from momlint.base.phrasing import phrase
+from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
+from momlint.readers.formats.kubernetes.model.mappings import merged
+from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
+from momlint.source.values import Invalid, Scalar, Table, Value, table_of
+
+
+class Kind(NamedTuple):
+    """The API path of a kind, with ``spec`` fields in braces. `fields` are the other fields that affect delivery."""
+
+    path: str
+    fields: str
+
+
+KINDS: Final = {
+    "Vhost": Kind("vhosts {name}", "defaultQueueType"),
+    "Exchange": Kind("exchanges {vhost} {name}", "type arguments"),
+    "SuperStream": Kind("exchanges {vhost} {name}", ""),
+    "Queue": Kind("queues {vhost} {name}", "type arguments durable autoDelete"),
+    "Binding": Kind("bindings {vhost} e {source} {destinationType} {destination}", "routingKey arguments"),
+    "Policy": Kind("policies {vhost} {name}", "pattern definition priority applyTo"),
+    "OperatorPolicy": Kind("operator-policies {vhost} {name}", "pattern definition priority applyTo"),
+    "Permission": Kind("permissions {vhost} {user}", ""),
+    "TopicPermission": Kind("topic-permissions {vhost} {user}", ""),
+    "Federation": Kind(
+        "parameters federation-upstream {vhost} {name}", "maxHops exchange queue ackMode expires messageTTL queueType"
+    ),
+    "Shovel": Kind(
+        "parameters shovel {vhost} {name}",
+        "ackMode deleteAfter srcDeleteAfter srcProtocol srcAddress srcQueue srcExchange srcExchangeKey "
+        "destProtocol destAddress destQueue destExchange destExchangeKey srcQueueArgs destQueueArgs",
+    ),
+}
+#: The keys of the ``uriSecret`` of each kind.
+_URIS: Final = {"Federation": ("uri",), "Shovel": ("srcUri", "destUri")}
+_DEFAULTS: Final = {"vhost": "/", "destinationType": "queue"}
+_SNAKE_CASE: Final = ("autoDelete", "defaultQueueType", "routingKey")
+_ZERO: Final = {"maxHops": "0", "expires": "0", "messageTTL": "0", "pattern": None}
+_MAX_PARTITIONS: Final = 999
+
+
+def requests_of(resource: KubernetesObject, cluster: KubernetesCluster) -> list[ApiRequest]:
+    """Return the calls that create an object. Raise `Invalid` if it is malformed."""
+    kind, spec = KINDS[resource.kind], resource.spec
+    path = tuple(_segment(part, resource, cluster) for part in kind.path.split())
+    body = spec.table("permissions") if resource.kind.endswith("Permission") else Table()
+    if resource.kind == "Permission":  # The operator sends an omitted pattern as an empty one.
+        body = merged(table_of(**dict.fromkeys(("configure", "read", "write"), resource.name.with_value(""))), body)
+    if resource.kind == "OperatorPolicy":
+        body.put(resource.name.with_value("apply-to"), resource.name.with_value("queues"))
+    for field in kind.fields.split():
+        value = (
+            spec.table(field)
+            if field in ("arguments", "definition", "srcQueueArgs", "destQueueArgs")
+            else spec.scalar(field)
+        )
+        # The operator omits a field that has Go's zero value.
+        is_zero = isinstance(value, Scalar) and value.value == _ZERO.get(field, "")
+        if value and not is_zero:
+            body.put(spec.at[field].with_value(_api_key(field)), value)
+    causes: dict[str, str] = {}
+    if resource.kind in _URIS:
+        for key in _URIS[resource.kind]:
+            body.put(resource.name.with_value(_api_key(key)), _uris(resource, cluster, key, causes))
+        parameter, body = body, Table()
+        body.put(resource.name.with_value("value"), parameter)
+    method = "POST" if resource.kind == "Binding" else "PUT"
+    request = ApiRequest(method, path, body, resource.name, tuple(causes.items()), user="")
+    return [request, *(_partitions(resource, *path[1:]) if resource.kind == "SuperStream" else ())]
+
+
+def _api_key(field: str) -> str:
+    return re.sub("(?<=[a-z])(?=[A-Z])", "_" if field in _SNAKE_CASE else "-", field).lower()
+
+
+def _segment(part: str, resource: KubernetesObject, cluster: KubernetesCluster) -> Scalar:
+    """Return one segment of an API path. A `part` such as ``{vhost}`` names a field of the resource's ``spec``.
+
+    Without a ``user`` field, the user name comes from the Secret of the referenced ``User``.
+    """
+    if not part.startswith("{"):
+        return resource.name.with_value(part)
+    field = part[1:-1]
+    if (value := resource.spec.scalar(field)) and value.value:
+        return value
+    if field in _DEFAULTS:
+        return resource.name.with_value(_DEFAULTS[field])
+    if field == "user":
+        user = cluster.find("User", resource.spec.table("userReference").string("name"), resource.namespace)
+        secret = user.spec.table("importCredentialsSecret").string("name") if user else ""
+        return cluster.value("Secret", secret, resource.namespace, "username") or unknown(resource.name, "username")
+    raise Invalid(resource.name, phrase("no-spec-field", field=field))
+
+
+def _uris(resource: KubernetesObject, cluster: KubernetesCluster, key: str, causes: dict[str, str]) -> list[Value]:
+    """Return the comma-separated URIs in a Secret. They are located at the reference, or at their template.
+
+    A missing value becomes a variable, and `causes` gets the reason.
+    """
+    name = resource.spec.table("uriSecret").scalar("name")
+    if name is None:
+        raise Invalid(resource.name, phrase("no-uri-secret"))
+    value = cluster.value("Secret", name.value, resource.namespace, key)
+    secret = cluster.find("Secret", name.value, resource.namespace)
+    variable = unknown(name, f"{name.value}_{key}")
+    is_templated = secret is not None and secret.is_templated
+    if is_templated and variable.unset in cluster.variables:
+        return [variable]
+    if value and ("://" in value.value or value.unset):
+        at = value if is_templated else name
+        return [at.with_value(uri.strip()) for uri in re.split(r",(?=\s*amqp)", value.value)]
+    if secret is None or (is_templated and value is None):
+        state = "was not found"
+    elif value and value.value.strip():
+        state = "is encrypted or is not a URI"
+    else:
+        state = "is empty"
+    causes[variable.value] = phrase("secret-key-unusable", key=key, secret=name.value, state=state)
+    return [variable]
+
+
+def _partitions(resource: KubernetesObject, vhost: Scalar, name: Scalar) -> Iterator[ApiRequest]:
+    """Yield the streams of a super stream, and their bindings to its direct exchange."""
+    word, count = name.with_value, resource.spec.string("partitions") or "3"
+    if not re.fullmatch("[0-9]{1,3}", count):
+        raise Invalid(resource.spec.at["partitions"], phrase("invalid-partitions", limit=_MAX_PARTITIONS))
+    for key in resource.spec.scalars("routingKeys") or [word(str(number)) for number in range(int(count))]:
+        stream = word(f"{resource.name.value}-{key.value}")
+        yield ApiRequest("PUT", (word("queues"), vhost, stream), table_of(type=word("stream")), name)
+        path = (word("bindings"), vhost, word("e"), name, word("q"), stream)
+        yield ApiRequest("POST", path, table_of(routing_key=key), name)

@@ -1,0 +1,121 @@
+"""Describes how the federation links and shovels of a RabbitMQ broker connect and log in.
+
+Each URI becomes a `Connection`. The checks that all products share compare it with the listeners and users of the
+broker at the other end.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final
+from urllib.parse import unquote
+
+from momlint.base.phrasing import phrase
+from momlint.findings.verdict import Condition
+from momlint.model.network.addresses import Address
+from momlint.model.network.hop_facts import Connection, FeatureNeed, Mismatch, RefusalWording
+from momlint.model.network.locations import At, Token
+from momlint.model.network.users import ANONYMOUS, UNKNOWN_CREDENTIALS, Credentials
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.linker import Linker
+from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
+from momlint.readers.products.rabbitmq.nodes.node_config import is_written
+from momlint.readers.products.rabbitmq.objects.passwords import is_deployed
+from momlint.readers.products.rabbitmq.reading.uris import query_of
+
+#: The `Feature` that the upstream of a federated exchange needs.
+UPSTREAM_PLUGIN: Final = "the federation plugin"
+
+#: Matches ``amqp://user:secret@host``. The groups hold the user name and the optional password.
+_USER_INFO: Final = re.compile(r"[^/]*//([^:@/]*)(?::([^@/]*))?@[^@]*")
+_GUEST: Final = "guest"
+_USE_TLS_PORT: Final = "use `amqps://` with a port from that broker's `listeners.ssl`"
+_WORDING: Final = {
+    Mismatch.TLS_EXPECTED: RefusalWording(phrase("tls-expected"), _USE_TLS_PORT),
+    Mismatch.TLS_UNEXPECTED: RefusalWording(phrase("tls-unexpected"), _USE_TLS_PORT),
+    Mismatch.CERTIFICATE_REQUIRED: RefusalWording(
+        phrase("client-certificate-required"), "add `certfile` and `keyfile` to the query of the URI"
+    ),
+    Mismatch.USER_OF_OTHER_SERVICE: RefusalWording(
+        phrase("user-limit-zero"), "raise the user's `limits`, or remove them"
+    ),
+    Mismatch.UNKNOWN_USER: RefusalWording(
+        phrase("user-unlisted"), "put one of that broker's users in the URI; a URI without a user logs in as `guest`"
+    ),
+}
+
+
+def add_connections(broker: BrokerBuilder, linker: Linker) -> None:
+    """Add a connection for each remote URI of a broker, and for each local URI that has a user."""
+    server = rabbit(broker)
+    ends = [end for shovel in server.shovels for end in (shovel.source, shovel.target)]
+    amqp10 = {uri for end in ends if end.protocol == "amqp10" for uri in end.uris}
+    needs = dict(_upstream_needs(broker, linker))
+    for uri, address in server.remote_uris.items():
+        service = "amqp10" if uri in amqp10 else "amqp091"
+        connection = _remote(broker, uri, address, service)
+        broker.connections.append(connection._replace(needs=needs.get(address, ())))
+    for federation in server.federations:
+        if federation.address is not None and not federation.address.host:
+            broker.connections += _direct(broker, federation.upstream.uris, federation.route.at)
+    for shovel in server.shovels:
+        for end in filter(_is_direct, (shovel.source, shovel.target)):
+            broker.connections += _direct(broker, end.uris, shovel.route.at)
+
+
+def _is_direct(end: RabbitTerminus) -> bool:
+    return end.address is None and end.protocol == "amqp091"
+
+
+def _remote(broker: BrokerBuilder, uri: Token, address: Address, service: str) -> Connection:
+    """Return the connection of a URI that has a host. An AMQP 0-9-1 URI without a user logs in as `guest`."""
+    scheme, query = uri.text.partition("://")[0], query_of(uri)
+    lines = range(uri.at.line, uri.at.end_line + 1)
+    is_scheme_known = is_written(f"{scheme}://", broker.texts[uri.at.text][1], lines)
+    has_certificate: bool | None = None
+    if "certfile" in query:
+        has_certificate = True
+    elif not rabbit(broker).inputs.has_client_defaults and "$" not in uri.text:
+        has_certificate = False
+    credentials = _credentials(broker, uri)
+    if "auth_mechanism" in query or "sasl" in query or not is_scheme_known:
+        credentials = UNKNOWN_CREDENTIALS
+    elif credentials is None:
+        credentials = ANONYMOUS if service == "amqp10" else Credentials(_GUEST, _GUEST)
+    uses_tls = scheme.lower() == "amqps" if is_scheme_known else None
+    return Connection(
+        address.at, address, service, uses_tls, has_certificate=has_certificate, logins=(credentials,), wording=_WORDING
+    )
+
+
+def _direct(broker: BrokerBuilder, uris: Sequence[Token], link: At) -> Iterator[Connection]:
+    """Yield the login of a connection inside the node. Without a password, the node checks none."""
+    credentials = _credentials(broker, uris[0]) if len(uris) == 1 else None
+    if credentials is not None and re.search(r"//[^/@]*:", uris[0].text):
+        yield Connection(uris[0].at, None, "amqp091", logins=(credentials,), links=(link,))
+
+
+def _credentials(broker: BrokerBuilder, uri: Token) -> Credentials | None:
+    """Return the login in a URI, or None if it has none."""
+    before_query = uri.text.partition("?")[0]
+    user_info = _USER_INFO.fullmatch(before_query)
+    if user_info is None:
+        return UNKNOWN_CREDENTIALS if "@" in uri.text or "$" in before_query else None
+    user, password = (
+        unquote(part) if part and is_deployed(broker, Token(part, uri.at)) else None for part in user_info.groups()
+    )
+    return Credentials(user, password)
+
+
+def _upstream_needs(broker: BrokerBuilder, linker: Linker) -> Iterator[tuple[Address, tuple[FeatureNeed, ...]]]:
+    """Yield the address of each upstream of an exchange, with its need for the federation plugin."""
+    for federation in reversed(rabbit(broker).federations):
+        address = federation.address
+        upstream = linker.broker_at(broker, address) if address and federation.what == "exchange" else None
+        if address is not None and upstream is not None and upstream is not broker:
+            node = rabbit(upstream).node
+            message = phrase("upstream-without-plugin", broker=linker.peers.name_of(upstream))
+            advice = f"at the upstream, {node.plugins.advice.format(plugin='rabbitmq_federation')}" if node else ""
+            wording = RefusalWording(message, advice, is_message=True)
+            yield address, (FeatureNeed(UPSTREAM_PLUGIN, Condition.START, wording, federation.route.at),)

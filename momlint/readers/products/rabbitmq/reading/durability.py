@@ -1,0 +1,73 @@
+"""Decides whether the messages of a federation link, a shovel or a queue's consumer survive an outage."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import phrase
+from momlint.model.facts.durability import KEPT, Durability, worst
+from momlint.model.network.broker import BrokerView
+from momlint.model.network.durability import lost, lost_by, unknown
+from momlint.model.network.locations import Token
+from momlint.readers.products.rabbitmq.objects.declarations import RabbitQueue, Vhost
+from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
+
+if TYPE_CHECKING:
+    from momlint.readers.products.rabbitmq.model import RabbitTerminus
+
+
+def ack_durability(broker: BrokerView, mode: Token | None, *, publishes_locally: bool) -> Durability:
+    """Return the durability of an ``ack-mode``. With ``on-publish``, the outage must not affect the publishing side."""
+    is_unsafe = mode is not None and (mode.text == "no-ack" or (mode.text == "on-publish" and not publishes_locally))
+    advice = "use `on-confirm`, the default; a message may then arrive twice after an outage"
+    return lost_by(broker, mode, is_unsafe, phrase("early-acknowledgement"), advice)
+
+
+def expiry_durability(settings: JsonObject | None, prefix: str = "") -> Durability:
+    """Return the durability that follows from the expiry keys of queue arguments, a policy or an upstream."""
+    if settings is None:
+        return KEPT
+    parts = []
+    for name in ("message-ttl", "expires"):
+        key = prefix + name
+        if key in settings:
+            advice = f"remove `{key}` for this queue if the broker has room for the messages of the longest outage"
+            value = settings.unchecked(key) or settings.key(key)
+            is_set = value.text not in ("", "null", "none")
+            reason = phrase("queue-expires", key=key) if name == "expires" else phrase("messages-expire", key=key)
+            parts.append(lost_by(settings.document.broker, value, is_set, reason, advice))
+    return worst(*parts)
+
+
+def declared_durability(declaration: JsonObject, queue: RabbitQueue) -> Durability:
+    """Return the durability that follows from the flags of a queue. Only a classic queue can be transient."""
+    if queue.kind != "classic_queues":
+        return KEPT
+    broker, durable = declaration.document.broker, declaration.unchecked("durable")
+    advice = "declare the queue as durable, without auto-delete; drain an existing queue before you replace it"
+    parts = [
+        lost_by(broker, flag, flag.text.lower() == "true", phrase("queue-deleted-with-consumer"), advice)
+        for flag in filter(None, map(declaration.unchecked, ("auto_delete", "exclusive")))
+    ]
+    if durable is None:
+        return worst(*parts, unknown(broker, queue.at, phrase("queue-durability-unstated"), "set `durable` to true"))
+    return worst(*parts, lost_by(broker, durable, durable.text.lower() != "true", phrase("transient-queue"), advice))
+
+
+def queue_durability(vhost: Vhost | None, name: str) -> Durability:
+    """Return whether a queue keeps its messages without a consumer. A link declares a missing queue as durable."""
+    if vhost is None:
+        return Durability("unknown", phrase("remote-queue-unknown"))
+    queue = vhost.queues.get(name) or RabbitQueue(name, vhost.at)
+    if queue.kind == "streams":
+        return Durability("unknown", phrase("stream-offset"))
+    policies = filter(None, (vhost.policy(name, queue.kind), vhost.operator_policy(queue)))
+    return worst(queue.durability, *(expiry_durability(policy.definition) for policy in policies))
+
+
+def source_durability(broker: BrokerView, source: RabbitTerminus) -> Durability:
+    """Return whether a shovel consumes a queue that outlasts its connection."""
+    if source.protocol == "amqp10" or (source.what == "queue" and not source.name.text.startswith("amq.gen-")):
+        return KEPT
+    advice = "bind a durable queue to the exchange, and make it the shovel's source"
+    return lost(broker, source.name.at, phrase("temporary-queue"), advice)

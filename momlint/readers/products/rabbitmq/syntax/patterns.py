@@ -1,0 +1,138 @@
+"""Compiles the regular expressions of policies and permissions, and finds names that they match.
+
+The patterns are untrusted input, so `safe_pattern` refuses those that could take exponential time.
+"""
+
+from __future__ import annotations
+
+import re
+import string
+import warnings
+from collections.abc import Iterator
+from functools import lru_cache
+from typing import Final
+
+from momlint.base.phrasing import phrase
+from momlint.base.spelling import WORD, is_slip
+from momlint.model.network.locations import Token
+from momlint.readers.products.builder import BrokerBuilder
+from momlint.source.template_variables import unknown_names
+
+# Nested repetitions, repeated alternatives and back references can take exponential time.
+_SLOW: Final = re.compile(r"[*+}?|][^()]*\)\s*[*+{]|\)\)+[*+{]|\\[1-9]|\(\?(?![:i=!])")
+_OPEN: Final = re.compile(r"(?<!\\)[*+{]")
+#: Matches an innermost group, such as ``(?:a|b)``. Group 1 holds the optional marker ``?:``, and group 2 holds ``a|b``.
+_GROUP: Final = re.compile(r"(?<!\\)\((\?(?:i?:|[i=!]))?((?:[^()\\]|\\.)*+)\)\??")
+#: Matches a character, class or escape with its repetition, such as ``[a-z]+`` or ``x{2,4}``. The groups hold the atom,
+#: the operator ``*``, ``+`` or ``?``, and the minimum count in braces.
+_ATOM: Final = re.compile(r"(\[\^?\]?(?:[^\]\\]|\\.)*+\]|\\.|.)(?:([*+?])|\{([0-9]{1,2})[0-9,]*\})?[?+]?")
+_CHARACTERS: Final = f"x1{string.ascii_letters}{string.digits}._-/:{string.punctuation} "
+_MAX_EXAMPLES: Final = 8
+_MAX_ALTERNATIVES: Final = 200
+#: The words of a pattern, after skipping its escapes, classes and counts.
+_LITERAL: Final = re.compile(r"\\.|\[[^]]*\]|\{[^}]*\}|([A-Za-z0-9]+)")
+
+
+def compile_pattern(broker: BrokerBuilder, pattern: Token) -> re.Pattern[str] | None:
+    """Compile a policy's regular expression. Return None if it is unknown, unsupported or could be very slow."""
+    text = pattern.text
+    if unknown_names(text):
+        return None  # Reading the value has reported it.
+    if text.startswith(("*", "+", "?")):
+        message = phrase("invalid-policy-pattern", pattern=text[:80])
+        broker.report("MOM813", pattern.at, message, "write `.*` to match any text")
+        return None
+    compiled = safe_pattern(text)
+    if compiled is None:
+        broker.incomplete(
+            pattern.at,
+            phrase("unsupported-policy-pattern", pattern=text[:80]),
+            "use at most three repetitions, and no nested repetitions, back references or POSIX classes",
+        )
+    return compiled
+
+
+@lru_cache(maxsize=1_000)
+def safe_pattern(text: str) -> re.Pattern[str] | None:
+    """Compile a regular expression. Return None if it is unsupported or could be very slow."""
+    is_fast = len(text) <= 1_000 and not _SLOW.search(text) and _repetitions(text) <= 3
+    return _compile(text) if is_fast else None
+
+
+def example_names(pattern: re.Pattern[str]) -> list[str]:
+    r"""Return a matching name for each of the first few alternatives: ``^(a|b)\.`` gives ``a.x`` and ``b.x``."""
+    texts = [f"({pattern.pattern})"]
+    while any(map(_GROUP.search, texts)):
+        texts = [shorter for text in texts for shorter in _without_group(text)][:_MAX_EXAMPLES]
+    names = []
+    for text in texts:
+        name = _ATOM.sub(_example_text, text)[:254]
+        candidates = (name, f"{name}x") if name[-1:].isalnum() else (f"{name}x", name)
+        names += [candidate for candidate in candidates if candidate and pattern.search(candidate)][:1]
+    return list(dict.fromkeys(names))
+
+
+def alternatives(pattern: str) -> list[str] | None:
+    """Write a pattern as alternatives without groups. Return None if it has too many, or a group that is not plain."""
+    if re.search(r"\)[?*+{]|\(\?[^:]|\\[|\\]|\[[^]]*[(|)]|\[\^?\]", pattern):
+        return None
+    texts = [f"({pattern})"]
+    while any(map(_GROUP.search, texts)):
+        texts = [*dict.fromkeys(shorter for text in texts for shorter in _without_group(text))]
+        if len(texts) > _MAX_ALTERNATIVES:
+            return None
+    return texts
+
+
+def respelt(pattern: re.Pattern[str], name: str) -> Iterator[str]:
+    """Yield the patterns that match `name` once one misspelt word is corrected."""
+    text = pattern.pattern
+    for written in _LITERAL.finditer(text):
+        if not written[1]:
+            continue
+        for meant in WORD.findall(name):
+            if is_slip(written[1], meant):
+                corrected = _compile(text[: written.start()] + meant + text[written.end() :])
+                if corrected is not None and corrected.search(name[:255]):
+                    yield corrected.pattern
+
+
+def _repetitions(text: str) -> int:
+    """Count the repetitions that one match can use. It takes only one alternative of each group."""
+    outside = _GROUP.sub("", text)
+    if "(" in outside or "[" in text or "\\|" in text:
+        return len(_OPEN.findall(text))
+    choices = [outside, *(group[2] for group in _GROUP.finditer(text))]
+    return sum(max(len(_OPEN.findall(alternative)) for alternative in choice.split("|")) for choice in choices)
+
+
+def _compile(text: str) -> re.Pattern[str] | None:
+    try:
+        # Python warns about syntax that it reads differently from PCRE, such as `[[:alpha:]]`.
+        with warnings.catch_warnings(action="error"):
+            return re.compile(text)
+    except (re.error, OverflowError, RecursionError, Warning):
+        return None
+
+
+def _without_group(text: str) -> list[str]:
+    """Replace the first innermost group with each of its alternatives."""
+    group = _GROUP.search(text)
+    if group is None:
+        return [text]
+    choices = [""] if group[1] in ("?!", "?i") else group[2].split("|")
+    return [text[: group.start()] + alternative + text[group.end() :] for alternative in choices]
+
+
+def _example_text(match: re.Match[str]) -> str:
+    """Return a text that matches one `_ATOM`: a character, class or escape, with its repetition."""
+    atom, repeat, count = match.groups()
+    if atom in "^$" or repeat in ("*", "?"):
+        return ""
+    # A class, an escape, or a leading or repeated dot needs a sample character. Any other dot stays a dot.
+    if len(atom) > 1 or (atom == "." and (repeat or match.start() == 0)):
+        compiled = _compile(atom)
+        atom = next(
+            (character for character in (*_CHARACTERS, atom[-1]) if compiled and compiled.fullmatch(character)), ""
+        )
+    return str(atom) * int(count or 1)

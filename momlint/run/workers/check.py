@@ -1,0 +1,166 @@
+"""Check many files, or one large file, with a runner.
+
+A *unit* is a topology file or a deployment of broker config files. Most units go to the workers whole. One that
+dominates the run is checked in a child process, which distributes its expensive queries. Large recovery tables are
+checked in blocks beforehand (*staged*).
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import cache
+from typing import TYPE_CHECKING
+
+from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
+from momlint.readers.inputs.model import Deployment, Unit, Workspace
+from momlint.readers.inputs.reading.outlines import READ_STAGE, BrokerOutline
+from momlint.run.workers.expected import FEW, expected_seconds, reading_seconds, size_of_unit
+from momlint.run.workers.files import AttemptLargeFile, CheckBytes, CheckFiles, CheckLargeFile, without_unused_sources
+from momlint.run.workers.guard import ChildSupervisor, ShardLimits
+from momlint.run.workers.reading import read_files
+from momlint.run.workers.serial import Serial
+from momlint.run.workers.spread import FROM
+
+if TYPE_CHECKING:
+    from momlint.findings import Report
+    from momlint.run.workers.work import Fetch, Runner
+
+#: A file is split into parts if it needs this many CPU seconds and more than all other files together.
+LARGE = 5.0
+#: A bridged topology may also be split if it has this share of all input bytes, because its size does not show how
+#: many topic patterns it has.
+_DOMINANT = 0.8
+
+
+def read_on_workers(runner_for: Callable[[Sequence[Unit]], Runner], least: float = FROM) -> None:
+    """Make the current run read its standalone broker files on workers, if that takes `least` CPU seconds or more."""
+
+    def stage(kinds: Mapping[str, str], workspace: Workspace) -> Mapping[str, BrokerOutline]:
+        seconds = [*map(reading_seconds, kinds)]
+        if len(kinds) < 2 or sum(seconds) < least:
+            return {}
+        return read_files(lambda: runner_for([Deployment("", tuple(kinds))]), kinds, seconds, workspace)
+
+    READ_STAGE.put(None, None, stage)
+
+
+def check_units(
+    paths: Sequence[Unit],
+    options: Options,
+    runner: Runner,
+    read_stdin: Callable[[], bytes] | None = None,
+    limits: ShardLimits | None = None,
+    large: float = LARGE,
+    least: float = FROM,
+    fetch: Fetch | None = None,
+    finish: Callable[[Iterable[FileResult], Options], Report] = merge,
+    *,
+    is_eager: bool = False,
+) -> Report:
+    """Check work units with `runner` and return the same report as a serial check.
+
+    A file that needs at least `large` CPU seconds is checked by itself, and its queries of at least `least` CPU seconds
+    are distributed. `limits` applies to that file, and other files use the runner's limits. `fetch` reads remote
+    recovery tables, and `finish` builds the report. With `is_eager`, the `FEW` largest units are divided however small
+    they are.
+    """
+    is_serial = isinstance(runner, Serial)
+    staged = {} if is_serial else _staged(paths, options, runner, 0.0 if is_eager else least)
+    excerpts = {key: excerpt for of_file in staged.values() for key, excerpt in of_file.items()}
+    # An estimate parses a few files once more, and `is_eager` divides those whatever their cost.
+    seconds = expected_seconds(paths, options.engine, limits, inspect=not (staged or is_serial or is_eager))
+    read_once = None if read_stdin is None else cache(read_stdin)
+    dominant = None if is_serial else _dominant(paths, options)
+    divided = _largest(paths) if is_eager else []
+    results: dict[int, FileResult] = {}
+
+    def check_large(path: Unit, reading: float, tables: Tables | None) -> FileResult:
+        if not isinstance(path, str) and reading >= large and runner.is_remote:
+            # Distributing a query means reading the deployment again here, so the query must take longer than that.
+            check = CheckLargeFile(path, options, max(least, reading), tables)
+            (attempt,) = runner.run(AttemptLargeFile(check, runner.workers), [reading])
+            if attempt.result is not None:
+                return attempt.result
+        with ChildSupervisor(limits or ShardLimits(), os.getcwd(), runner) as guard:
+            ((_, result),) = guard.run(CheckLargeFile(path, options, least, tables, is_eager), [0])
+        return result
+
+    def check(indices: Iterable[int], tables: Tables | None) -> None:
+        batched: list[int] = []
+        for index in indices:
+            path = paths[index]
+            if path == "-" and read_once is not None and not is_serial:
+                with ChildSupervisor(limits or ShardLimits(), os.getcwd()) as guard:
+                    ((_, results[index]),) = guard.run(CheckBytes(read_once(), options, tables), [0])
+            elif path == "-":
+                results[index] = without_unused_sources(lint_stdin(read_once, options, FleetServices(tables=tables)))
+            elif isinstance(path, str) and path in staged:
+                batched.append(index)
+            elif index in (dominant, *divided) or (seconds[index] >= large and seconds[index] > sum(seconds) / 2):
+                results[index] = check_large(path, seconds[index], tables)
+            else:
+                batched.append(index)
+        if batched:
+            work = CheckFiles(tuple(paths[index] for index in batched), options, tables, excerpts)
+            results.update(zip(batched, runner.run(work, [seconds[index] for index in batched]), strict=True))
+
+    check(range(len(paths)), None if fetch is None else {})
+    # Workers discover the URLs of remote tables but cannot call Spark. Fetch the tables here and check again.
+    waiting = [index for index, result in results.items() if result.wanted]
+    if waiting and fetch is not None:
+        check(waiting, fetch(sorted({address for index in waiting for address in results[index].wanted})))
+    return finish([results[index] for index in range(len(paths))], options)
+
+
+def division_note(units: int) -> str:
+    """Say how `check_units` divides this many units with ``is_eager``."""
+    by_query = "by colour, and by topic or destination"
+    if units <= FEW:
+        return f"dividing each topology or deployment {by_query}"
+    return f"dividing the {FEW} largest topologies or deployments {by_query}, and the others by file"
+
+
+def _staged(
+    units: Sequence[Unit], options: Options, runner: Runner, least: float
+) -> Mapping[str, Mapping[tuple[str, int], object]]:
+    """Check the large recovery tables of the largest topology files; see `check_tables`."""
+    files = sorted((unit for unit in units if isinstance(unit, str) and size_of_unit(unit)), key=size_of_unit)
+    files = [file for file in files[-FEW:] if _may_name_tables(file, options)]
+    if not files or options.engine == "nusmv":
+        return {}
+    from momlint.run.workers.tables import check_tables
+
+    return check_tables(files, options, runner, least)
+
+
+def _may_name_tables(file: str, options: Options) -> bool:
+    """Return whether a topology file may have ``recovery: {file: …}``."""
+    return _mentions(file, options, b"include") or all(_mentions(file, options, key) for key in (b"recovery", b"file"))
+
+
+def _largest(units: Sequence[Unit]) -> list[int]:
+    """Return the indices of the `FEW` largest units that are not empty."""
+    sizes = [*map(size_of_unit, units)]
+    return sorted((index for index, size in enumerate(sizes) if size), key=sizes.__getitem__)[-FEW:]
+
+
+def _dominant(units: Sequence[Unit], options: Options) -> int | None:
+    """Return the index of the unit that holds most of the input, if it may be bridged."""
+    sizes = [*map(size_of_unit, units)]
+    if not sizes or max(sizes) <= _DOMINANT * sum(sizes):
+        return None
+    index = sizes.index(max(sizes))
+    unit = units[index]
+    if isinstance(unit, str) and not _mentions(unit, options, b"relay", b"config", b"include"):
+        return None
+    return index
+
+
+def _mentions(file: str, options: Options, *keys: bytes) -> bool:
+    """Return whether a file contains any of `keys`. This cheap test avoids parsing the file."""
+    try:
+        data = options.access(file).read(file)
+    except Exception:  # noqa: BLE001  Checking the file reports the error, as MOM901 or MOM902 if it is no `OSError`.
+        return False
+    return any(key in data for key in keys)

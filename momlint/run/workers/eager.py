@@ -1,0 +1,35 @@
+"""Distribute the queries about a small topology too, because ``--runner spark`` asks for shards."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+from momlint.run.workers.spread import Parts
+from momlint.run.workers.work import Runner
+
+#: The number of queries of each kind that are distributed however small they are. The search for a correction repeats
+#: a query hundreds of times, and each Spark stage takes about a second.
+FIRST_QUERIES = 2
+
+
+class EagerParts:
+    """Has the methods of `Parts`. Each distributes its first queries, and then those of `least` CPU seconds or more."""
+
+    def __init__(self, runner: Runner, least: float) -> None:
+        self._every = Parts(runner, 0.0, colour_parts=2)
+        self._large = Parts(runner, least)
+        self._distributed: Counter[str] = Counter()
+
+    def __getattr__(self, kind: str) -> Callable[..., Any]:
+        if kind.startswith("_"):
+            raise AttributeError(kind)
+
+        def query(*arguments: Any, **named: Any) -> Any:
+            parts = self._every if self._distributed[kind] < FIRST_QUERIES else self._large
+            result = getattr(parts, kind)(*arguments, **named)
+            self._distributed[kind] += result is not None
+            return result
+
+        return query

@@ -1,0 +1,169 @@
+"""Estimate the time needed to check files from their size and, for a few small files, their content."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from momlint.analysers.interface import EngineChoice
+from momlint.base.access import Access
+from momlint.base.read_cache import once_per_run
+from momlint.readers.inputs.model import Unit, file_count, first_file
+from momlint.run.workers.guard import ChildSupervisor, ShardLimits
+from momlint.run.workers.work import UnitFault, Work
+
+if TYPE_CHECKING:
+    from momlint.model.topology.resolved import Topology
+
+#: CPU seconds per file, mostly for the z3 cross-check (bench/bench_fleet.py).
+A_FILE = 0.055
+#: CPU seconds for each further file of a deployment (bench/bench_edges.py).
+A_CONFIG = 0.2e-3
+#: CPU seconds per byte, mostly for parsing.
+A_BYTE = 1.0e-6
+#: CPU seconds per byte with the SMT engine.
+A_BYTE_BY_SMT = 12.0e-6
+#: CPU seconds per broker and colour (bench/bench_colours.py).
+A_BROKER_AND_COLOUR = 6.0e-6
+#: CPU seconds per broker and colour with the SMT engine (bench/bench_engines.py).
+A_BROKER_AND_COLOUR_BY_SMT = 50.0e-6
+#: CPU seconds per byte of external recovery tables.
+A_BYTE_OF_TABLES = 0.5e-6
+#: CPU seconds to find a budgeted route's paths after one failure: fixed, and per broker (bench/bench_driver.py).
+A_PATH, A_PATH_AND_BROKER = 60e-6, 1.6e-6
+#: A typical path has so many hops for each unit of the square root of the brokers, as in a grid.
+_HOPS_PER_ROOT = 0.6
+#: From this many simultaneous failures, each route needs a search in every colour.
+_DEEPEST = 20
+#: Inspect file contents only in runs of at most this many files, each of at most `SMALL` bytes.
+FEW = 4
+#: The time limit for inspecting one file, in seconds.
+TIMEOUT = 10.0
+SMALL = 1 << 20
+
+
+def expected_seconds(
+    paths: Sequence[Unit], engine: EngineChoice = "auto", limits: ShardLimits | None = None, *, inspect: bool = True
+) -> list[float]:
+    """Estimate the CPU seconds needed to check each work unit. Unreadable files count as empty.
+
+    With `inspect`, a few small files are parsed. That could hang or exhaust memory, so a child process does it, within
+    `limits` and `TIMEOUT`.
+    """
+    by_smt = engine == "smt"
+    sizes = [*map(size_of_unit, paths)]
+    seconds = [
+        A_FILE + (file_count(path) - 1) * A_CONFIG + size * (A_BYTE_BY_SMT if by_smt else A_BYTE)
+        for path, size in zip(paths, sizes, strict=True)
+    ]
+    topologies = [index for index, path in enumerate(paths) if isinstance(path, str)] if len(paths) <= FEW else []
+    small = [index for index in topologies if 0 < sizes[index] <= SMALL]
+    if small and inspect:
+        limits = limits or ShardLimits()
+        work = _EstimateFiles(tuple(first_file(paths[index]) for index in small), by_smt)
+        with ChildSupervisor(ShardLimits(min(limits.seconds, TIMEOUT), limits.memory), os.getcwd()) as guard:
+            for unit, extra in guard.run(work, range(len(small))):
+                seconds[small[unit]] += extra
+    return seconds
+
+
+@dataclass(frozen=True, slots=True)
+class _EstimateFiles(Work[float]):
+    """Estimates the CPU seconds that small files need beyond the estimate from their size."""
+
+    paths: tuple[str, ...]
+    by_smt: bool
+    result_type: ClassVar[type[Any]] = float
+
+    @property
+    def units(self) -> int:
+        """Return the number of files."""
+        return len(self.paths)
+
+    def run(self, unit: int) -> float:
+        """Estimate the extra seconds for one file."""
+        return _scenario_seconds(self.paths[unit], self.by_smt)
+
+    def undecided(self, unit: int, fault: UnitFault) -> float:
+        """Return no extra time. The check will hit the same fault and report it."""
+        return 0.0
+
+
+def size_of_unit(unit: Unit) -> int:
+    """Return the size of a topology file or deployment in bytes."""
+    return size_of(unit) if isinstance(unit, str) else sum(map(size_of, unit.files))
+
+
+def reading_seconds(file: str) -> float:
+    """Estimate the CPU seconds needed to read a broker's configuration file."""
+    return A_CONFIG + size_of(file) * A_BYTE
+
+
+@once_per_run
+def size_of(path: str) -> int:
+    """Return the size of a regular file in bytes, or 0 for any other path."""
+    try:
+        status = os.stat(path)
+    except (OSError, ValueError):
+        return 0  # the check reports the error
+    return status.st_size if stat.S_ISREG(status.st_mode) else 0
+
+
+def path_seconds(brokers: int, routes: int, depth: int, colours: int) -> float:
+    """Estimate the CPU seconds to follow budgeted routes through up to `depth` failures on their paths.
+
+    `brokers` counts those that carry transit. No route needs more searches than there are `colours`.
+    """
+    hops = max(_HOPS_PER_ROOT * brokers**0.5, 2)
+    searches = min(hops ** min(max(depth, 0), _DEEPEST), colours)
+    return float(routes * searches * (A_PATH + A_PATH_AND_BROKER * brokers))
+
+
+def _tolerance_seconds(topology: Topology) -> float:
+    """Estimate the CPU seconds for the budgets and the combined failures under ``tolerate``."""
+    from momlint.analysers.routed.recovery.implied import MAX_IMPLIED
+    from momlint.analysers.routed.smt.expected import expected_cut_seconds
+
+    if topology.tolerate is None or topology.protocol == "relay":
+        return 0.0
+    depth = max((case.size for case in topology.tolerate.cases), default=0)
+    budgeted = [topic for topic in topology.topics if topic.has_latency_budget or topic.max_hops is not None]
+    routes = sum(len(topic.publishers) * len(topic.subscribers) for topic in budgeted)
+    seconds = path_seconds(sum(broker.transit for broker in topology.brokers), routes, depth, MAX_IMPLIED)
+    if depth > 1:
+        seconds += expected_cut_seconds(len(topology.brokers) + 2 * len(topology.links), depth)
+    return seconds
+
+
+def _scenario_seconds(path: str, by_smt: bool) -> float:
+    """Estimate the CPU seconds for the colours, tolerated failures and recovery tables of a file."""
+    from momlint.model.topology import load_source
+    from momlint.model.topology.files import read_file
+
+    access = Access.of(path)
+    try:
+        source = read_file(path, access)
+    except OSError:
+        return 0.0
+    seconds = 0.0
+    for loaded in load_source(source, access=access):
+        topology = loaded.topology
+        if topology is None:
+            continue
+        rate = A_BROKER_AND_COLOUR_BY_SMT if by_smt else A_BROKER_AND_COLOUR
+        seconds += len(topology.brokers) * len(topology.colours) * rate + _tolerance_seconds(topology)
+        if topology.recovery_file is not None:
+            seconds += _size_of_tables(topology.recovery_file) * A_BYTE_OF_TABLES
+    return seconds
+
+
+def _size_of_tables(path: str) -> int:
+    if not os.path.isdir(path):
+        return size_of(path)
+    try:
+        return sum(entry.stat().st_size for entry in os.scandir(path) if entry.is_file())
+    except OSError:
+        return 0

@@ -1,0 +1,329 @@
+"""Export deployments, topologies and findings as Parquet tables for SQL queries.
+
+Each unit yields one row with a list for each table. Spark expands and writes the lists, so no process holds a whole
+table.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from momlint.base.errors import UsageError
+from momlint.findings import Place, Report
+from momlint.findings.masking import mask
+from momlint.lint import (
+    FileResult,
+    FleetServices,
+    Options,
+    Tables,
+    check_opened,
+    guarded,
+    merge,
+    open_input,
+    undecided_file,
+)
+from momlint.model.topology import LoadedTopology, Topology
+from momlint.model.topology.files import is_address
+from momlint.model.topology.resolved import LinkFilter
+from momlint.readers.inputs.model import Unit, first_file
+from momlint.readers.inputs.opened import Opened
+from momlint.readers.inputs.overview import broker_infos, overviews, real_location
+from momlint.run.workers.expected import expected_seconds
+from momlint.run.workers.inventory_rows import (
+    TABLES,
+    BrokerRow,
+    ConfigRow,
+    FileTables,
+    FilterRow,
+    FindingRow,
+    InputRow,
+    LinkRow,
+    RequirementRow,
+    SubscriptionRow,
+    TopicRow,
+)
+from momlint.run.workers.shards import cut
+from momlint.run.workers.work import UnitFault, Work
+
+if TYPE_CHECKING:
+    from momlint.run.workers.spark import OnSpark
+
+
+@dataclass(frozen=True, slots=True)
+class TakeInventory(Work[FileTables]):
+    """Builds the inventory rows of topology files and deployments. `fetched` holds remote recovery tables."""
+
+    paths: tuple[Unit, ...]
+    options: Options
+    fetched: Tables | None = None
+    result_type: ClassVar[type[Any]] = FileTables
+    sharded_by: ClassVar[str] = "file"
+
+    @property
+    def units(self) -> int:
+        """Return the number of topology files and deployments."""
+        return len(self.paths)
+
+    def run(self, unit: int) -> FileTables:
+        """Read and check one topology file or deployment."""
+        return tables_of(self.paths[unit], self.options, self.fetched)
+
+    def undecided(self, unit: int, fault: UnitFault) -> FileTables:
+        """Return tables that hold only a MOM901 finding for the fault."""
+        tables = FileTables()
+        result = undecided_file(first_file(self.paths[unit]), fault.reason, fault.help, self.options)
+        _add_findings(tables, merge([result], self.options))
+        return tables
+
+
+def tables_of(unit: Unit, options: Options, fetched: Tables | None = None) -> FileTables:
+    """Check one topology file or deployment and return its inventory rows."""
+    tables, file = FileTables(), first_file(unit)
+
+    def check() -> FileResult:
+        opened = open_input(unit, options, FleetServices(tables=fetched))
+        tables.wanted = opened.wanted
+        if opened.wanted:
+            return FileResult()
+        result = check_opened(opened, options)
+        _add_opened(tables, file, opened)
+        return result
+
+    result = guarded(check, file, options)
+    tables.failure = result.failure
+    report = merge([result], options)
+    _add_findings(tables, report)
+    _add_requirements(tables, file, report)
+    return tables
+
+
+def _add_opened(tables: FileTables, file: str, opened: Opened) -> None:
+    """Add a unit's input files, topologies and configurations to `tables`.
+
+    A bridged topology also adds its filters and subscriptions, and a routed topology its broker pairs.
+    """
+    tables.inputs += [
+        InputRow(
+            file,
+            deployment=overview.name,
+            grouped_by=overview.grouped_by,
+            input=input_file.file,
+            status=input_file.status,
+            reason=mask(input_file.reason) or None,
+        )
+        for overview in overviews(opened)
+        for input_file in overview.inputs
+    ]
+    for loaded in opened.topologies:
+        if loaded.topology is None:
+            continue
+        network = opened.network_name(loaded.topology)
+        _add_topology(tables, file, network, loaded.topology)
+        if loaded.topology.protocol == "relay" or loaded.configuration is not None:
+            tables.configs += [
+                ConfigRow(
+                    file,
+                    estate=network,
+                    broker=mask(info.name),
+                    product=info.kind,
+                    external=info.external,
+                    files=info.files,
+                )
+                for info in broker_infos(opened, loaded)
+            ]
+        if loaded.topology.protocol == "relay":
+            _add_bridged(tables, file, opened, loaded, loaded.topology)
+        else:
+            from momlint.run.workers.inventory_pairs import pair_rows
+
+            tables.pairs += pair_rows(file, loaded.topology)
+
+
+def _add_requirements(tables: FileTables, file: str, report: Report) -> None:
+    for requirement in report.verdict.requirements:
+        tables.requirements.append(
+            RequirementRow(
+                file,
+                topic=requirement.topic,
+                defined_in=requirement.file,
+                line=requirement.line,
+                state=requirement.state.value,
+                reason=requirement.reason or None,
+                routes=requirement.routes,
+                forbidden=requirement.forbidden,
+                exempt=requirement.exempt,
+            )
+        )
+
+
+def _add_findings(tables: FileTables, report: Report) -> None:
+    for finding in report.findings:
+        affected = finding.affected
+        tables.findings.append(
+            FindingRow(
+                finding.file,
+                finding.span.start.line,
+                finding.span.start.column,
+                finding.code,
+                finding.rule,
+                severity=finding.severity.value,
+                message=finding.message,
+                topics=tuple(affected.topics) if affected is not None else (),
+                pairs=affected.pairs if affected is not None else None,
+            )
+        )
+
+
+def _add_topology(tables: FileTables, file: str, network: str, topology: Topology) -> None:
+    names = [mask(broker.id) for broker in topology.brokers]
+    for broker in topology.brokers:
+        tables.brokers.append(
+            BrokerRow(
+                file,
+                estate=network,
+                broker=mask(broker.id),
+                site=broker.site,
+                address=None if broker.address is None else mask(broker.address),
+                tags=tuple(broker.tags),
+                processing_ms=broker.processing_ms,
+                availability=broker.availability,
+            )
+        )
+    for link in topology.links:
+        tables.links.append(
+            LinkRow(
+                file,
+                estate=network,
+                link=mask(link.id),
+                tail=names[link.tail],
+                head=names[link.head],
+                one_way=link.one_way,
+                cost=link.cost,
+                latency_ms=link.latency_ms,
+                availability=link.availability,
+            )
+        )
+    for topic in topology.topics:
+        publishers = tuple(names[client] for client in topic.publishers)
+        subscribers = tuple(names[client] for client in topic.subscribers)
+        tables.topics.append(
+            TopicRow(
+                file,
+                estate=network,
+                topic=topic.name,
+                publishers=publishers,
+                subscribers=subscribers,
+                max_latency_ms=topic.max_latency_ms,
+                max_hops=topic.max_hops,
+            )
+        )
+
+
+def _add_bridged(tables: FileTables, file: str, opened: Opened, loaded: LoadedTopology, topology: Topology) -> None:
+    """Add the link filters and the subscriptions of a bridged topology."""
+    network = opened.network_name(topology)
+
+    def location(place: Place) -> tuple[str, int]:
+        source, span = real_location(opened, *loaded.locate(place)[:2])
+        return source, span.start.line
+
+    for link in topology.links:
+        name, connection = mask(link.id), link.connection and mask(link.connection)
+        # A link without filters forwards every topic, which one empty filter represents.
+        filters = [LinkFilter(link.place, "")] if link.filters is None else link.filters
+        for entry in filters:
+            syntax = entry.syntax or topology.syntax
+            defined_in, line = location(entry.place)
+            tables.filters.append(
+                FilterRow(
+                    file,
+                    estate=network,
+                    link=name,
+                    connection=connection,
+                    syntax=syntax,
+                    filter=mask(entry.filter) or None,
+                    strip_prefix=mask(entry.strip),
+                    add_prefix=mask(entry.add),
+                    deny=entry.deny,
+                    defined_in=defined_in,
+                    line=line,
+                    to_topic=None if entry.to is None else mask(entry.to),
+                    to_syntax=None if entry.to is None else (entry.to_syntax or syntax),
+                )
+            )
+    for need in topology.subscriptions or ():
+        defined_in, line = location(need.place)
+        tables.subscriptions.append(
+            SubscriptionRow(
+                file,
+                estate=network,
+                broker=mask(topology.brokers[need.broker].id),
+                syntax=need.syntax or topology.syntax,
+                filter=mask(need.filter),
+                defined_in=defined_in,
+                line=line,
+            )
+        )
+
+
+# Writing with Spark
+
+
+def check_output(output: str, force: bool) -> None:
+    """Raise `UsageError` if the output would overwrite local files. Spark checks remote folders itself."""
+    if is_address(output) or force or not os.path.exists(output):
+        return
+    if not os.path.isdir(output):
+        raise UsageError(f"--output: {output} is a file; specify a folder")
+    if os.listdir(output):
+        raise UsageError(f"--output: the folder {output} is not empty; choose another folder or use --force")
+
+
+def write_inventory(
+    runner: OnSpark, paths: Sequence[Unit], options: Options, output: str, force: bool = False
+) -> list[str]:
+    """Write each table to a subfolder of `output`, which is a path or URL.
+
+    Return the errors for unreadable files. Raise `UsageError` if Spark cannot write.
+    """
+    target = output if is_address(output) else os.path.abspath(output)
+    # Every call to Java must go through `watched`, even if it starts no job.
+    frame, shards = runner.watched(partial(_frame, runner, TakeInventory(tuple(paths), options, {})), 1)
+    frames = [frame]
+
+    def failures_and_waiting() -> tuple[list[str], dict[Unit, list[str]]]:
+        failures = frame.where("failure is not null").orderBy("unit").select("failure").collect()
+        waiting = frame.where("size(wanted) > 0").orderBy("unit").select("unit", "wanted").collect()
+        return [row[0] for row in failures], {paths[row[0]]: list(row[1]) for row in waiting}
+
+    def write() -> None:
+        combined = frame if len(frames) == 1 else frame.union(frames[1])
+        for table in TABLES:
+            rows = combined.selectExpr(f"inline({table})")
+            # Two files that include the same file both report its findings.
+            rows = rows.distinct() if table == "findings" else rows
+            rows.write.mode("overwrite" if force else "errorifexists").parquet(f"{target}/{table}")
+        for cached in frames:
+            cached.unpersist()
+
+    failures, waiting = runner.watched(failures_and_waiting, shards)
+    # Workers cannot read remote recovery tables. Fetch them here, and run the waiting units again.
+    if waiting:
+        fetched = runner.fetch(sorted({address for addresses in waiting.values() for address in addresses}))
+        rest, more_shards = runner.watched(partial(_frame, runner, TakeInventory(tuple(waiting), options, fetched)), 1)
+        frames.append(rest)
+        shards += more_shards
+    runner.watched(write, shards)
+    return failures
+
+
+def _frame(runner: OnSpark, work: TakeInventory) -> tuple[Any, int]:
+    """Return the results as a DataFrame cached on the workers' disks, and the number of shards."""
+    from pyspark import StorageLevel
+
+    shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], runner.workers)
+    return runner.frame(work, shards).persist(StorageLevel.DISK_ONLY), len(shards)

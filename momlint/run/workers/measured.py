@@ -1,0 +1,90 @@
+"""Start a job in a process pool, and move it to Spark if its measured speed shows that Spark is worthwhile."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from types import TracebackType
+from typing import TYPE_CHECKING, Self, TypeVar
+
+from momlint.run.workers.processes import Processes
+from momlint.run.workers.work import Work
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.recovery.parquet import Fetched
+    from momlint.run.workers.spark import OnSpark
+
+R = TypeVar("R")
+
+#: A job moves to Spark if its remaining units need this many worker seconds. Spark's overhead is then below 10%
+#: (bench/bench_fleet.py).
+SPARK_FROM = 300.0
+#: A job is measured for at least this many seconds.
+SAMPLE = 5.0
+
+
+class Measured:
+    """A runner that uses `pool` until a job is large enough for Spark. Later jobs then run on Spark too.
+
+    `note` receives the reason for the move, or for its absence. Use the runner as a context manager.
+    """
+
+    def __init__(self, pool: Processes, spark: Callable[[], OnSpark], note: Callable[[str], None]) -> None:
+        self.workers = pool.workers
+        self._pool = pool
+        self._make_spark = spark
+        self._note = note
+        self._spark: OnSpark | None = None
+        self._open = ExitStack()
+
+    def __enter__(self) -> Self:
+        self._open.enter_context(self._pool)
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self._open.__exit__(kind, error, trace)
+        if error is None and self._spark is None:
+            self._note("the work was too small to start Spark; `--runner spark` always starts it")
+
+    @property
+    def is_remote(self) -> bool:
+        """Return whether the work has moved to Spark."""
+        return self._spark is not None
+
+    def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
+        """Yield the results of all work units in order.
+
+        `seconds` holds the expected time of each unit. The move depends on the measured speed, so only their ratios
+        matter.
+        """
+        if self._spark is not None:
+            yield from self._spark.run(work, seconds)
+            return
+        begun: float | None = None
+        done, total = 0.0, sum(seconds)
+        for unit, result in enumerate(self._pool.run(work, seconds)):
+            yield result
+            # Measure from the first result, because that includes the start of a process.
+            if not begun:
+                begun = time.monotonic()
+            done += seconds[unit]
+            elapsed = time.monotonic() - begun
+            rest = elapsed * self.workers * (total - done) / done if done else 0.0
+            if elapsed >= SAMPLE and rest >= SPARK_FROM and unit + 1 < work.units:
+                self._note(f"measured about {rest:,.0f} s of remaining work: moving it to Spark")
+                yield from self._started().run(work, seconds, unit + 1)
+                return
+
+    def fetch(self, addresses: Sequence[str]) -> Mapping[str, Fetched]:
+        """Read remote recovery tables, which needs Spark."""
+        return self._started().fetch(addresses)
+
+    def _started(self) -> OnSpark:
+        if self._spark is None:
+            self._open.close()
+            self._spark = self._open.enter_context(self._make_spark())
+            self.workers = self._spark.workers
+        return self._spark

@@ -1,0 +1,440 @@
+"""Split the analysis of one routed topology into parts and merge their results.
+
+Queries split by destination, and also by colour if one destination exceeds a shard. Failure surveys split by element
+and latencies by broker pair. The merged result is the union of the parts, from which the caller derives root causes.
+
+A *colour* is a failure scenario.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+from typing import Any, ClassVar, TypeAlias, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.overlay.form import Overlay, partial_base
+from momlint.analysers.routed.overlay.latency import Timings, timings
+from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult, sweep, undecided_sweep
+from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS, in_time
+from momlint.analysers.routed.questions.failures import Cut, Survey
+from momlint.analysers.routed.questions.question import (
+    Kind,
+    QueryProved,
+    QueryUndecided,
+    Refuted,
+    RoutingQuery,
+    Verdict,
+)
+from momlint.analysers.routed.questions.spread import PartSolver
+from momlint.analysers.routed.questions.witness import WrongWitness
+from momlint.analysers.routed.requests import decide_routing
+from momlint.analysers.routed.smt import SmtEngine
+from momlint.base.phrasing import Phrase, phrase
+from momlint.model.topology.takeover import Takeovers
+from momlint.run.workers.work import Common, UnitFault, Work
+
+T = TypeVar("T")
+
+Ids: TypeAlias = NDArray[np.int32]
+
+
+@dataclass(frozen=True, slots=True)
+class PartAnswer:
+    """The result of part of a query: the sorted failed deliveries, or the reason why it is undecided.
+
+    `refusal` says why the solver refused a witness.
+    """
+
+    failing: NDArray[np.int64]
+    undecided: Phrase | str | None = None
+    refusal: Phrase | str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class PartCuts:
+    """The single points of failure that one worker found. For the last fields, see `PartAnswer`."""
+
+    element: NDArray[np.int64]
+    pairs: NDArray[np.int64]
+    source: NDArray[np.int64]
+    dest: NDArray[np.int64]
+    undecided: Phrase | str | None = None
+    refusal: Phrase | str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Times:
+    """The `Timings` arrays for a block of pairs, or the reason why they are undecided.
+
+    Latencies are multiples of `Timings.delays.unit`. `large` holds them as text if they exceed int64.
+    """
+
+    hops: NDArray[np.int32]
+    latency: NDArray[np.int64]
+    pair: NDArray[np.int64]
+    colour: NDArray[np.int32]
+    colour_source: NDArray[np.int32]
+    colour_dest: NDArray[np.int32]
+    colour_hops: NDArray[np.int32]
+    colour_latency: NDArray[np.int64]
+    large: tuple[str, ...] = ()
+    undecided: Phrase | str | None = None
+
+
+@dataclass(slots=True)
+class SharedOverlay:
+    """A routing model that several jobs share. Each worker receives it once, under `key`."""
+
+    key: str
+    overlay: Overlay | None
+    _network: LinkData | None = None
+
+    @property
+    def common(self) -> Common:
+        """Return the routing model, wrapped so that each worker receives it only once."""
+        overlay = self.overlay
+        if overlay is not None and overlay.routed is not None:  # Send only the rows that have next hops.
+            overlay = replace(overlay, base=overlay.base[overlay.routed], base_row=overlay.base_row[:0])
+        return Common(self.key, overlay)
+
+    def bind(self, common: Any) -> None:
+        """Restore the routing model after unpickling."""
+        if common is not None and common.routed is not None:
+            base, base_row = partial_base(common.routed, common.base)
+            common = replace(common, base=base, base_row=base_row)
+        self.overlay = common
+
+    def __getstate__(self) -> tuple[str]:
+        return (self.key,)
+
+    def __setstate__(self, state: tuple[str]) -> None:
+        self.key, self.overlay, self._network = state[0], None, None
+
+    def given(self) -> Overlay:
+        """Return the routing model. A worker must call `bind` first."""
+        assert self.overlay is not None
+        return self.overlay
+
+    @property
+    def network(self) -> LinkData:
+        """Return the cached link data of the routing model."""
+        if self._network is None:
+            self._network = LinkData(self.given())
+        return self._network
+
+
+def _answer(
+    given: str | PartSolver, timeout: float | None, ask: Callable[[GraphEngine | PartSolver], T | QueryUndecided]
+) -> T | QueryUndecided:
+    """Run a query on an engine, which may be given by name, within the time limit."""
+    engine: GraphEngine | PartSolver
+    if isinstance(given, str):
+        engine = GraphEngine() if given == "graph" else SmtEngine.named(given, timeout)
+    else:
+        engine = given
+    return in_time(engine.name, timeout or QUESTION_SECONDS, lambda: ask(engine))
+
+
+def reasons_of(parts: Sequence[PartAnswer] | Sequence[PartCuts]) -> tuple[str, ...]:
+    """Return the reason of each undecided part. Raise `WrongWitness` if the solver refused the witness of a part."""
+    for part in parts:
+        if part.refusal is not None:
+            raise WrongWitness(part.refusal)
+    return tuple(part.undecided for part in parts if part.undecided is not None)
+
+
+# Queries
+
+
+@dataclass(slots=True)
+class DecideParts(Work[PartAnswer]):
+    """Runs a routing query in parallel, split by broker pair and failure scenario.
+
+    Unit i checks `pairs[i // len(colours)]` (indices) in `colours[i % len(colours)]`.
+    """
+
+    shared: SharedOverlay
+    engine: str | PartSolver
+    timeout: float | None
+    kind: Kind
+    bound: int | None
+    sources: Ids
+    dests: Ids
+    pairs: list[NDArray[np.int64]]
+    colours: list[Ids]
+    result_type: ClassVar[type[Any]] = PartAnswer
+    sharded_by: ClassVar[str] = "destination and colour"
+
+    @property
+    def units(self) -> int:
+        """Return the number of work units: one for each combination of a block of pairs and a block of colours."""
+        return len(self.pairs) * len(self.colours)
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def question(self, unit: int) -> RoutingQuery:
+        """Return one work unit's part of the query."""
+        pairs, colours = divmod(unit, len(self.colours))
+        chosen = self.pairs[pairs]
+        return RoutingQuery(self.kind, self.sources[chosen], self.dests[chosen], self.colours[colours], self.bound)
+
+    def run(self, unit: int) -> PartAnswer:
+        """Run one part of the query."""
+        overlay, none = self.shared.given(), np.zeros(0, np.int64)
+        try:
+            verdict = _answer(
+                self.engine, self.timeout, lambda engine: decide_routing(engine, overlay, self.question(unit))
+            )
+        except WrongWitness as refusal:
+            return PartAnswer(none, refusal=str(refusal))
+        if isinstance(verdict, QueryUndecided):
+            return PartAnswer(none, verdict.reason)
+        return PartAnswer(verdict.failing if isinstance(verdict, Refuted) else none)
+
+    def undecided(self, unit: int, fault: UnitFault) -> PartAnswer:
+        """Return an undecided answer with the fault's reason."""
+        return PartAnswer(np.zeros(0, np.int64), f"part {unit + 1} of {self.units}: {fault.reason}")
+
+
+def blocks_of_pairs(dests: Ids, size: float) -> list[NDArray[np.int64]]:
+    """Split pair indices into sorted blocks of about `size` destinations, keeping each destination in one block."""
+    order = np.argsort(dests, kind="stable")
+    distinct, first = np.unique(dests[order], return_index=True)
+    blocks = max(1, min(len(distinct), round(len(distinct) / max(size, 1.0))))
+    bounds = np.append(first, len(order))[np.linspace(0, len(distinct), blocks + 1).astype(np.int64)]
+    return [np.sort(order[begin:end]) for begin, end in pairwise(bounds.tolist())]
+
+
+def whole_verdict(answers: Sequence[PartAnswer]) -> Verdict:
+    """Merge the decided parts into one verdict."""
+    failing = np.sort(np.concatenate([answer.failing for answer in answers]))
+    return Refuted(failing) if failing.size else QueryProved()
+
+
+# -- surveys of failures --------------------------------------------------------------------------------------------
+
+
+@dataclass(slots=True)
+class SurveyParts(Work[PartCuts]):
+    """Finds single points of failure in parallel. Unit i checks the links, brokers and groups in ``asked[i]``."""
+
+    shared: SharedOverlay
+    engine: str | PartSolver
+    timeout: float | None
+    elements: Elements
+    asked: list[list[int]]
+    result_type: ClassVar[type[Any]] = PartCuts
+    sharded_by: ClassVar[str] = "failure"
+
+    @property
+    def units(self) -> int:
+        """Return the number of work units, each of which checks some links, brokers or groups."""
+        return len(self.asked)
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def run(self, unit: int) -> PartCuts:
+        """Find the single points of failure in one work unit."""
+        asked = self.asked[unit]
+        try:
+            result = _answer(
+                self.engine, self.timeout, lambda engine: engine.survey(self.shared.given(), self.elements, asked)
+            )
+        except WrongWitness as refusal:
+            return replace(_no_cuts(None), refusal=str(refusal))
+        if isinstance(result, QueryUndecided):
+            return _no_cuts(result.reason)
+        rows = np.array([(cut.element, cut.pairs, cut.source, cut.dest) for cut in result], np.int64).reshape(-1, 4)
+        return PartCuts(*np.ascontiguousarray(rows.T))
+
+    def undecided(self, unit: int, fault: UnitFault) -> PartCuts:
+        """Return an undecided result with the fault's reason."""
+        return _no_cuts(f"part {unit + 1} of {self.units}: {fault.reason}")
+
+
+def _no_cuts(reason: str | None) -> PartCuts:
+    none = np.zeros(0, np.int64)
+    return PartCuts(none, none, none, none, reason)
+
+
+def whole_survey(parts: Sequence[PartCuts]) -> Survey:
+    """Merge the single points of failure that the workers found."""
+    return tuple(
+        Cut(*row)
+        for part in parts
+        for row in zip(
+            part.element.tolist(), part.pairs.tolist(), part.source.tolist(), part.dest.tolist(), strict=True
+        )
+    )
+
+
+# Routing table sweeps
+
+
+@dataclass(slots=True)
+class SweepParts(Work[SweepResult]):
+    """Scans routing tables by destination. Unit i scans ``blocks[i]``."""
+
+    shared: SharedOverlay
+    kind: SweepKind
+    timeout: float | None
+    blocks: list[DestinationBlock]
+    result_type: ClassVar[type[Any]] = SweepResult
+    sharded_by: ClassVar[str] = "destination"
+
+    @property
+    def units(self) -> int:
+        """Return the number of destination blocks."""
+        return len(self.blocks)
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def run(self, unit: int) -> SweepResult:
+        """Scan the routes to one block of destinations."""
+        shared, block = self.shared, self.blocks[unit]
+        result = in_time(
+            "graph",
+            self.timeout or QUESTION_SECONDS,
+            lambda: sweep(self.kind, shared.given(), block, shared.network),
+        )
+        return undecided_sweep(result.reason) if isinstance(result, QueryUndecided) else result
+
+    def undecided(self, unit: int, fault: UnitFault) -> SweepResult:
+        """Return an undecided result with the fault's reason."""
+        return undecided_sweep(phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason))
+
+
+# -- latencies ------------------------------------------------------------------------------------------------------
+
+
+@dataclass(slots=True)
+class TimeParts(Work[Times]):
+    """Computes latencies in blocks. Unit i covers the pairs from ``bounds[i]`` up to ``bounds[i + 1]``."""
+
+    shared: SharedOverlay
+    processing: Sequence[float]
+    sources: Ids
+    dests: Ids
+    takeover: Takeovers
+    unknown: NDArray[np.integer]
+    bounds: list[int] = field(default_factory=list)
+    slowest_only: bool = False
+    result_type: ClassVar[type[Any]] = Times
+    sharded_by: ClassVar[str] = "broker pair"
+
+    @property
+    def units(self) -> int:
+        """Return the number of work units, one for each block of broker pairs."""
+        return len(self.bounds) - 1
+
+    @property
+    def common(self) -> Common:
+        """Return the shared routing model."""
+        return self.shared.common
+
+    def bind(self, common: Any) -> None:
+        """Attach the routing model that all workers share to this job."""
+        self.shared.bind(common)
+
+    def run(self, unit: int) -> Times:
+        """Compute the latencies of one block of pairs."""
+        part = slice(self.bounds[unit], self.bounds[unit + 1])
+        result = timings(
+            overlay=self.shared.given(),
+            processing=self.processing,
+            sources=self.sources[part],
+            dests=self.dests[part],
+            takeover=self.takeover,
+            unknown=self.unknown,
+        )
+        result = result.slowest_only(self.shared.given()) if self.slowest_only else result
+        small = result.latency.dtype != np.object_
+        none = np.zeros(0, np.int64)
+        return Times(
+            result.hops,
+            latency=result.latency if small else none,
+            pair=result.pair,
+            colour=result.colour,
+            colour_source=result.colour_source,
+            colour_dest=result.colour_dest,
+            colour_hops=result.colour_hops,
+            colour_latency=result.colour_latency if small else none,
+            large=() if small else tuple(map(str, [*result.latency.tolist(), *result.colour_latency.tolist()])),
+        )
+
+    def undecided(self, unit: int, fault: UnitFault) -> Times:
+        """Return the fault's reason, and mark the pairs as undelivered so that latency checks skip them."""
+        count = self.bounds[unit + 1] - self.bounds[unit]
+        none, none32 = np.zeros(0, np.int64), np.zeros(0, np.int32)
+        hops = np.full(count, NEVER, np.int32)
+        reason = f"part {unit + 1} of {self.units}: {fault.reason}"
+        return Times(
+            hops,
+            latency=np.zeros(count, np.int64),
+            pair=none,
+            colour=none32,
+            colour_source=none32,
+            colour_dest=none32,
+            colour_hops=none32,
+            colour_latency=none,
+            large=(),
+            undecided=reason,
+        )
+
+
+def whole_timings(work: TimeParts, parts: Sequence[Times]) -> Timings:
+    """Merge the parts into the latencies of all pairs."""
+    from momlint.analysers.routed.overlay.latency import Delays
+
+    overlay = work.shared.given()
+    base, colours = zip(*(_latencies(part) for part in parts), strict=True)
+    return Timings(
+        overlay.colours,
+        delays=Delays.of(overlay, work.processing),
+        source=work.sources.astype(np.int32),
+        dest=work.dests.astype(np.int32),
+        hops=np.concatenate([part.hops for part in parts]),
+        latency=np.concatenate(base),
+        pair=np.concatenate([part.pair + first for part, first in zip(parts, work.bounds, strict=False)]),
+        colour=np.concatenate([part.colour for part in parts]),
+        colour_source=np.concatenate([part.colour_source for part in parts]),
+        colour_dest=np.concatenate([part.colour_dest for part in parts]),
+        colour_hops=np.concatenate([part.colour_hops for part in parts]),
+        colour_latency=np.concatenate(colours),
+    )
+
+
+def _latencies(part: Times) -> tuple[NDArray[Any], NDArray[Any]]:
+    if not part.large:
+        return part.latency, part.colour_latency
+    latencies = np.array([int(text) for text in part.large], np.object_)
+    return latencies[: len(part.hops)], latencies[len(part.hops) :]

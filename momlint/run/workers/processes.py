@@ -1,0 +1,90 @@
+"""Run shards in a local pool of supervised child processes."""
+
+from __future__ import annotations
+
+import os
+import queue
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from types import TracebackType
+from typing import Any, Self, TypeVar
+
+from momlint.run.workers.guard import ChildSupervisor, ShardLimits
+from momlint.run.workers.shards import cut
+from momlint.run.workers.work import Shard, Work
+
+R = TypeVar("R")
+Say = Callable[[str], None]
+
+
+class Processes:
+    """A runner with up to `jobs` child processes, started on demand. Use it as a context manager."""
+
+    name = "process"
+    is_remote = False
+
+    def __init__(self, jobs: int, limits: ShardLimits, say: Say = lambda _: None) -> None:
+        self.workers = jobs
+        self._guards = [ChildSupervisor(limits, os.getcwd()) for _ in range(jobs)]
+        # Keep one thread per child, because Linux kills a child when the thread that started it exits.
+        self._threads = [ThreadPoolExecutor(1) for _ in range(jobs)]
+        self._say = say
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        for guard in self._guards:
+            guard.close()
+        for thread in self._threads:
+            thread.shutdown(cancel_futures=True)
+
+    def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
+        """Yield the results of all work units in order. `seconds` holds the expected time of each work unit."""
+        shards = cut(seconds, self.workers)
+        waiting: queue.SimpleQueue[Shard] = queue.SimpleQueue()
+        for shard in shards:
+            waiting.put(shard)
+        done: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        stop = threading.Event()
+
+        def serve(guard: ChildSupervisor) -> None:
+            try:
+                while not stop.is_set():
+                    shard = waiting.get_nowait()
+                    for unit, result in guard.run(work, shard):
+                        done.put(("unit", unit, result))
+                    done.put(("shard",))
+            except queue.Empty:
+                pass  # no shards remain
+            except BaseException as error:  # noqa: BLE001  re-raised in the calling thread
+                done.put(("error", error))
+
+        for guard, thread in zip(self._guards[: len(shards)], self._threads, strict=False):
+            thread.submit(serve, guard)
+        try:
+            yield from self._in_order(done, len(shards), work.units)
+        finally:
+            stop.set()
+
+    def _in_order(self, done: queue.SimpleQueue[Any], shards: int, units: int) -> Iterator[Any]:
+        """Yield the results from the `done` queue in unit order, and hold back those that arrive early."""
+        early_results: dict[int, Any] = {}
+        upcoming = finished = results = 0
+        self._say(f"task 1 of {units}")
+        while finished < shards or upcoming < units:
+            match done.get():
+                case ("unit", unit, result):
+                    early_results[unit] = result
+                    results += 1
+                    self._say(f"task {results + 1} of {units}" if results < units else "")
+                case ("error", error):
+                    raise error
+                case ("shard",):
+                    finished += 1
+            while upcoming in early_results:
+                yield early_results.pop(upcoming)
+                upcoming += 1

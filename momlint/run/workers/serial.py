@@ -1,0 +1,43 @@
+"""Run work units one at a time in this process, without time or memory limits."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Self, TypeVar
+
+from momlint.run.workers.guard import ShardLimits
+from momlint.run.workers.work import Work
+
+R = TypeVar("R")
+
+
+class Serial:
+    """The in-process runner. Other runners must return the same results."""
+
+    name = "serial"
+    workers = 1
+    is_remote = False
+
+    def __init__(self, say: Callable[[str], None] = lambda _: None) -> None:
+        self._say = say
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Do nothing, because this runner holds no resources."""
+
+    def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
+        """Yield the results of all work units in order."""
+        work.take_helper(self)
+        if work.common is not None:
+            work.bind(work.common.value)
+        for unit in range(work.units):
+            self._say(f"task {unit + 1} of {work.units}")
+            try:
+                result = work.run(unit)
+            except MemoryError:
+                result = work.undecided(unit, ShardLimits().memory_short())
+            if unit + 1 == work.units:
+                self._say("")
+            yield result

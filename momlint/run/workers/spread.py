@@ -1,0 +1,413 @@
+"""Distribute the expensive queries about one large topology over a runner.
+
+Each method of `Parts` estimates the CPU time of its query, splits the query into a job (see `parts`, `cuts`,
+`budgets` and `topics`), runs the job and merges the results. A *colour* is a failure scenario, and an *overlay* is a
+routed topology as arrays.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, TypeVar
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.arcs import is_two_way, known_connected
+from momlint.analysers.routed.overlay.columns import blocks
+from momlint.analysers.routed.questions.failures import CutSearch
+from momlint.analysers.routed.questions.question import RoutingQuery
+from momlint.analysers.routed.questions.spread import HealedRoutes, InParts, PartSolver
+from momlint.model.topology.takeover import Takeovers
+from momlint.run.workers.expected import path_seconds
+from momlint.run.workers.parts import (
+    DecideParts,
+    SharedOverlay,
+    SurveyParts,
+    SweepParts,
+    TimeParts,
+    blocks_of_pairs,
+    reasons_of,
+    whole_survey,
+    whole_timings,
+    whole_verdict,
+)
+from momlint.run.workers.shards import TARGET
+from momlint.run.workers.work import Runner, Work, new_key
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.bridged.failure_search.screening import Risks, Screening
+    from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
+    from momlint.analysers.bridged.matching.patterns import Constrained
+    from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
+    from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
+    from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
+    from momlint.analysers.routed.budgets.failures import Failure, Route
+    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
+    from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
+    from momlint.analysers.routed.overlay.elements import Elements
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.overlay.latency import Timings
+    from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
+    from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, FailureEngine, Survey
+    from momlint.analysers.routed.questions.question import Verdict
+    from momlint.analysers.solving.limits import SolverLimits
+    from momlint.model.topology.resolved import Tolerate, Topology
+
+R = TypeVar("R")
+
+#: CPU seconds of the graph engine per routing entry (bench/bench_fleet.py).
+GRAPH_ENTRY = 0.4e-6
+#: CPU seconds of a path search per arc and colour.
+GRAPH_ARC = 0.1e-6
+#: CPU seconds of a failure survey per broker or arc, and of a latency per pair and colour.
+GRAPH_SURVEY = 1e-9
+PAIR_AND_COLOUR = 0.08e-6
+#: CPU seconds of a connectivity witness per arc and colour, and of a delivery witness per second of the graph engine.
+WITNESS_ARC, WITNESS_TO_GRAPH = 0.1e-6, 2
+#: CPU seconds of a table sweep per routing entry.
+SWEEP_ENTRY = 0.6e-6
+#: CPU seconds to update the next hops after a failure, per routing entry (bench/bench_driver.py).
+HEALED_ENTRY = 0.07e-6
+#: The most blocks of budgets for each worker. Each block has a fixed cost that grows with the colours.
+_BLOCKS_PER_WORKER = 4
+#: Sending the topology and the topic classes costs the driver so much that fewer workers save no time.
+_WORKERS_FOR_PUBLICATIONS = 4
+#: Queries below this many CPU seconds run locally, because sending the overlay would cost more.
+FROM = 3.0
+
+
+class Parts:
+    """Distributes queries over a runner. Each method returns None if its query should run locally.
+
+    `least` is the minimum CPU seconds of a distributed query. `target` is the target seconds per part. A query
+    about delivery or connectivity has at least `colour_parts` blocks of colours.
+    """
+
+    def __init__(self, runner: Runner, least: float = FROM, target: float = TARGET, colour_parts: int = 1) -> None:
+        self._runner = runner
+        self._least = least
+        self._target = target
+        self._colour_parts = colour_parts
+        self._shared: list[SharedOverlay] = []
+
+    def search(self, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> Sequence[ShardResult] | None:
+        """Search the topic classes of a bridged topology in parallel."""
+        from momlint.run.workers.topics import search_shards
+
+        if seconds < self._least or len(shards) < 2:
+            return None
+        return search_shards(self._runner, searcher, shards, seconds)
+
+    def publications(
+        self, coverage: PublicationCoverage, topics: Sequence[Constrained], seconds: float
+    ) -> Sequence[str] | None:
+        """Follow the declared publications of a bridged topology in parallel. A lost block leaves all to the caller."""
+        from momlint.run.workers.topics import FollowPublications
+
+        is_worthwhile = not self._least or self._runner.workers >= _WORKERS_FOR_PUBLICATIONS
+        if seconds < self._least or len(topics) < 2 or not is_worthwhile:
+            return None
+        count = min(len(topics), self._part_count(seconds))
+        blocks = [
+            topics[len(topics) * number // count : len(topics) * (number + 1) // count] for number in range(count)
+        ]
+        results = self._runner.run(FollowPublications(coverage, blocks), [seconds / count] * count)
+        parts = [result.part for result in results if result.part is not None]
+        return parts if len(parts) == count else None
+
+    def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ColourResult] | None:
+        """Check the colours of a bridged topology from number `first` in parallel."""
+        from momlint.run.workers.topics import CheckColours
+
+        work = CheckColours(failures, first)
+        if seconds < self._least or work.units < 2:
+            return None
+        return [*self._runner.run(work, [seconds / work.units] * work.units)]
+
+    def risks(self, screening: Screening, seconds: float) -> Sequence[Risks] | None:
+        """Ask the solver in parallel which requirements of a bridged topology the tolerated failures put at risk."""
+        from momlint.run.workers.topics import ScreenFailures
+
+        if seconds < self._least:
+            return None
+        work = ScreenFailures(screening, screening.tasks(self._part_count(seconds)))
+        if work.units < 2:
+            return None
+        answers = [*self._runner.run(work, [seconds / work.units] * work.units)]
+        return [answer.risks or screening.answer(task) for task, answer in zip(work.tasks, answers, strict=True)]
+
+    def trials(self, previews: Previews, seconds: float) -> Sequence[StoreTrialResult] | None:
+        """Check the failures that stop stores of a bridged topology in parallel."""
+        from momlint.run.workers.topics import CheckTrials
+
+        work = CheckTrials(previews)
+        if seconds < self._least or work.units < 2:
+            return None
+        return [*self._runner.run(work, [seconds / work.units] * work.units)]
+
+    def decide(
+        self, engine: str, timeout: float | None, overlay: Overlay, question: RoutingQuery
+    ) -> InParts[Verdict] | None:
+        """Decide a delivery or connectivity query in parallel, split by destination and colour."""
+        if engine == "nusmv" or not len(question.dests) or not len(question.colours):
+            return None
+        return self._decide(engine, timeout, overlay, question, _seconds(engine, overlay, question))
+
+    def confirm(self, engine: PartSolver, overlay: Overlay, question: RoutingQuery) -> InParts[Verdict] | None:
+        """Check the witness of a delivery or connectivity query in parallel."""
+        if not len(question.dests) or not len(question.colours):
+            return None
+        if question.kind == "connected":
+            seconds = len(question.colours) * len(overlay.arc_tail) * WITNESS_ARC
+        else:
+            seconds = WITNESS_TO_GRAPH * _seconds("graph", overlay, question)
+        return self._decide(engine, engine.timeout, overlay, question, seconds)
+
+    def _decide(
+        self, engine: str | PartSolver, timeout: float | None, overlay: Overlay, question: RoutingQuery, seconds: float
+    ) -> InParts[Verdict] | None:
+        if seconds < self._least:
+            return None
+        dests = len(np.unique(question.dests))
+        parts = self._part_count(seconds)
+        if question.kind == "connected" and (engine == "graph" or not isinstance(engine, str)):
+            # One search or witness covers all pairs, so split only by colour.
+            pairs = [np.arange(len(question.dests))]
+        else:
+            pairs = blocks_of_pairs(question.dests, dests / parts)
+        colour_parts = max(self._colour_parts, round(parts / len(pairs)))
+        colours = np.array_split(question.colours, min(len(question.colours), colour_parts))
+        work = DecideParts(
+            self._shared_overlay(overlay),
+            engine,
+            timeout,
+            question.kind,
+            question.bound,
+            question.sources,
+            question.dests,
+            pairs,
+            colours,
+        )
+        answers = list(self._runner.run(work, [seconds / work.units] * work.units))
+        return InParts(whole_verdict(answers), reasons_of(answers))
+
+    def survey(
+        self, engine: str, timeout: float | None, overlay: Overlay, elements: Elements, asked: Sequence[int]
+    ) -> InParts[Survey] | None:
+        """Find the single points of failure in parallel."""
+        from momlint.analysers.routed.smt import expected_survey_seconds
+
+        if engine != "graph":
+            seconds = expected_survey_seconds(overlay, elements, asked, ())
+        else:
+            seconds = len(asked) * (overlay.n + len(overlay.arc_tail)) * GRAPH_SURVEY
+        return self._survey(engine, timeout, overlay, elements, asked, seconds)
+
+    def confirm_survey(
+        self, engine: PartSolver, overlay: Overlay, elements: Elements, asked: Sequence[int]
+    ) -> InParts[Survey] | None:
+        """Check the witness of the single points of failure in parallel."""
+        seconds = len(asked) * len(overlay.arc_tail) * WITNESS_ARC
+        return self._survey(engine, engine.timeout, overlay, elements, asked, seconds)
+
+    def _survey(
+        self,
+        engine: str | PartSolver,
+        timeout: float | None,
+        overlay: Overlay,
+        elements: Elements,
+        asked: Sequence[int],
+        seconds: float,
+    ) -> InParts[Survey] | None:
+        if seconds < self._least or len(asked) < 2:
+            return None
+        count = min(len(asked), self._part_count(seconds))
+        blocks = [block.tolist() for block in np.array_split(np.asarray(asked), count)]
+        work = SurveyParts(self._shared_overlay(overlay), engine, timeout, elements, blocks)
+        parts = list(self._runner.run(work, [seconds / count] * count))
+        return InParts(whole_survey(parts), reasons_of(parts))
+
+    def timings(
+        self,
+        overlay: Overlay,
+        processing: Sequence[float],
+        sources: NDArray[np.integer],
+        dests: NDArray[np.integer],
+        takeover: Takeovers,
+        unknown: NDArray[np.integer],
+        *,
+        slowest_only: bool = False,
+    ) -> InParts[Timings] | None:
+        """Compute latencies in blocks of broker pairs."""
+        seconds = len(sources) * overlay.colours * PAIR_AND_COLOUR
+        if seconds < self._least or len(sources) < 2:
+            return None
+        count = min(len(sources), self._part_count(seconds))
+        bounds = np.linspace(0, len(sources), count + 1).astype(int).tolist()
+        work = TimeParts(
+            self._shared_overlay(overlay),
+            list(processing),
+            sources.astype(np.int32),
+            dests.astype(np.int32),
+            dict(takeover),
+            unknown,
+            bounds,
+            slowest_only,
+        )
+        parts = list(self._runner.run(work, [seconds / count] * count))
+        reasons = tuple(part.undecided for part in parts if part.undecided is not None)
+        return InParts(whole_timings(work, parts), reasons)
+
+    def sweep(self, kind: SweepKind, timeout: float | None, overlay: Overlay) -> list[SweepResult] | None:
+        """Scan the routing tables in blocks of destinations."""
+        size = overlay.base.size + overlay.delta_key.size
+        seconds = size * SWEEP_ENTRY
+        if seconds < self._least:
+            return None
+        block_size = max(1, -(-size // self._part_count(seconds)))
+        dest_blocks = list(blocks(overlay, block_size))
+        work = SweepParts(self._shared_overlay(overlay), kind, timeout, dest_blocks)
+        return list(self._runner.run(work, [seconds / len(dest_blocks)] * len(dest_blocks)))
+
+    def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
+        """Search the graph engine's combined failures in parallel, split by their first element."""
+        from momlint.run.workers.cuts import BranchParts, links_only
+
+        if seconds < self._least or search.branches < 2:
+            return None
+        work = BranchParts(links_only(overlay), search, min(search.branches, self._part_count(seconds)))
+        return [branch for part in self._run(work, seconds) for branch in part.branches]
+
+    def smallest(self, engine: PartSolver, search: CutSearch, guess: Sequence[int]) -> CutAnswer | None:
+        """Run a solver's search for combined failures in parallel, split by the destinations of the topics."""
+        from momlint.analysers.routed.smt.expected import expected_cut_seconds
+        from momlint.run.workers.cuts import SolveCutParts, links_only
+
+        largest = len(guess) or search.elements.largest(search.promise)
+        seconds = expected_cut_seconds(search.overlay.n + len(search.overlay.arc_tail), largest)
+        dests = len(np.unique(search.overlay.pair_dest))
+        if seconds < self._least or not dests:
+            return None
+        # Each part repeats some of the solver's reasoning about the network, so further parts would only add work.
+        pairs = blocks_of_pairs(search.overlay.pair_dest, dests / self._part_count(0))
+        search = CutSearch(links_only(search.overlay), search.elements, search.promise, search.at_least)
+        return search.first([part.answer for part in self._run(SolveCutParts(engine, search, guess, pairs), seconds)])
+
+    def smallest_by_topic(
+        self, engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], timeout: float
+    ) -> list[CutAnswer] | None:
+        """Search each topic for combined failures in parallel. The search for all has given up, so it is large."""
+        from momlint.run.workers.cuts import TopicCutParts, links_only
+
+        if len(topics) < 2:
+            return None
+        search = CutSearch(links_only(search.overlay), search.elements, search.promise, search.at_least)
+        work = TopicCutParts(engine, search, topics, timeout, min(len(topics), self._part_count(0)))
+        return work.merged(self._run(work, timeout * work.units))
+
+    def route_failures(
+        self, model: BudgetModel, tolerate: Tolerate, routes: Sequence[Route], most: int
+    ) -> dict[Route, Collection[Failure]] | None:
+        """Find the failures that can change each budgeted route, in blocks of routes."""
+        from momlint.run.workers.budgets import SelectParts
+
+        # The search needs no paths after the last failure.
+        depth = max((case.size for case in tolerate.cases), default=0) - 1
+        seconds = path_seconds(model.is_stub.count(False), len(routes), depth, most)
+        if seconds < self._least or len(routes) < 2:
+            return None
+        shared, topology = self._shared_model(model, model.overlay)
+        work = SelectParts(shared, self._bounds(len(routes), seconds), topology, tolerate, routes, most)
+        return {route: found for part in self._run(work, seconds) for route, found in part.by_route().items()}
+
+    def healed(self, overlay: Overlay, dests: NDArray[np.int64]) -> HealedRoutes | None:
+        """Compute the next hops in each colour, in blocks of destinations."""
+        from momlint.run.workers.budgets import HealParts
+
+        seconds = overlay.colours * len(dests) * overlay.n * HEALED_ENTRY
+        if seconds < self._least or len(dests) < 2:
+            return None
+        work = HealParts(self._shared_overlay(overlay.without_routes()), self._bounds(len(dests), seconds), dests)
+        return work.merged(self._run(work, seconds))
+
+    def longest_paths(self, model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths | None:
+        """Search the longest paths of the budgets, in blocks of topics and destinations."""
+        from momlint.analysers.routed.budgets.paths import FoundPaths
+        from momlint.run.workers.budgets import PathParts
+
+        routes = [len(model.servers(budget, "publishers")) for budget, _ in query.subscriptions]
+        depth = int((overlay.failed_link.sum(axis=1) + overlay.failed_broker.sum(axis=1)).max())
+        # Recovery tables need a search in every colour.
+        depth = overlay.colours if model.has_recovery else depth
+        seconds = path_seconds(model.is_stub.count(False), sum(routes), depth, overlay.colours)
+        if seconds < self._least:
+            return None
+        shared, topology = self._shared_model(model, overlay)
+        found = FoundPaths()
+        for part in self._run(PathParts(shared, self._bounds(len(routes), seconds), topology, query), seconds):
+            found.add(part.found())
+        return found
+
+    def budgets(
+        self, model: BudgetModel, queries: Sequence[BudgetQuery], solver: str, limits: SolverLimits, seconds: float
+    ) -> InParts[set[Budget]] | None:
+        """Run a solver's budget queries in blocks."""
+        from momlint.run.workers.budgets import SolveBudgetParts
+
+        if seconds < self._least or not queries:
+            return None
+        shared, topology = self._shared_model(model, model.overlay)
+        work = SolveBudgetParts(shared, self._bounds(len(queries), seconds), topology, queries, solver, limits)
+        parts = self._run(work, seconds)
+        found = {model.budgets[position] for part in parts for position in part.positions}
+        return InParts(found, tuple(part.undecided for part in parts if part.undecided is not None))
+
+    def _run(self, work: Work[R], seconds: float) -> list[R]:
+        """Run a job whose units take `seconds` together."""
+        return list(self._runner.run(work, [seconds / work.units] * work.units))
+
+    def _bounds(self, items: int, seconds: float) -> list[int]:
+        """Return the bounds of equal blocks of the items of a query that takes `seconds`."""
+        count = min(items, self._part_count(seconds), _BLOCKS_PER_WORKER * self._part_count(0))
+        return [items * block // count for block in range(count + 1)]
+
+    def _shared_model(self, model: BudgetModel, overlay: Overlay) -> tuple[SharedOverlay, Topology]:
+        """Return what a worker needs for a `BudgetModel`. Its overlay has routes only if they are recovery tables."""
+        if model.has_recovery:
+            return self._shared_overlay(overlay), replace(model.topology, recovery_rows=())
+        return SharedOverlay(new_key(), overlay.without_routes()), model.topology
+
+    def _part_count(self, seconds: float) -> int:
+        """Return the number of parts for a query of `seconds`: at least two, and at least one per worker."""
+        return max(self._runner.workers, round(seconds / self._target), 2)
+
+    def _shared_overlay(self, overlay: Overlay) -> SharedOverlay:
+        """Return the overlay's wrapper. All queries about one overlay share it, so each worker receives it once."""
+        for shared in self._shared:
+            if shared.overlay is overlay:
+                return shared
+        self._shared.append(SharedOverlay(new_key(), overlay))
+        return self._shared[-1]
+
+
+def _seconds(engine: str, overlay: Overlay, question: RoutingQuery) -> float:
+    """Estimate the CPU seconds of a query."""
+    if engine == "graph":
+        if question.kind == "connected":
+            # Colours that are known to be connected need no search.
+            plain = known_connected(overlay, question.colours) if is_two_way(overlay) else np.zeros(1, np.bool_)
+            return (len(question.colours) - int(plain.sum())) * len(overlay.arc_tail) * GRAPH_ARC
+        part = len(question.colours) / overlay.colours * len(np.unique(question.dests)) / overlay.n
+        return (overlay.base_entries + part * overlay.delta_key.size) * GRAPH_ENTRY
+    from momlint.analysers.routed.smt import expected_seconds
+
+    # The estimator stops at ten seconds, so extrapolate from one destination.
+    dests, first = np.unique(question.dests, return_index=True)
+    sample = np.flatnonzero(question.dests == question.dests[first[len(first) // 2]])
+    sample_query = RoutingQuery(
+        question.kind, question.sources[sample], question.dests[sample], question.colours, question.bound
+    )
+    return len(dests) * expected_seconds(overlay, sample_query)

@@ -1,0 +1,189 @@
+"""Check large Parquet recovery tables in stages, so that the driver reads none of their routes.
+
+`ListTables` finds the row groups of the tables. `CheckBlocks` checks one block of destinations and colours per unit.
+The driver merges the reports into an `Excerpt`, and a last task writes the findings from it.
+
+A *colour* is a failure scenario.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any, ClassVar
+
+import numpy as np
+
+from momlint.analysers.routed.overlay.excerpt import BlockReport, Excerpt, RowGroup
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import phrase
+from momlint.lint import Options
+from momlint.run.workers.shards import TARGET
+from momlint.run.workers.work import Runner, UnitFault, Work
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+
+#: CPU seconds per route, with the graph engine and with the SMT engine (bench/bench_driver.py).
+A_ROUTE, A_ROUTE_BY_SMT = 6e-6, 60e-6
+#: A block gets at least one route per this many broker pairs. Every block builds arrays of size brokers², and this
+#: minimum keeps that overhead small.
+_PAIRS_PER_ROUTE = 32
+
+
+@dataclass(frozen=True, slots=True)
+class TableLayout:
+    """The row groups of the tables of topology number `index` in a file."""
+
+    index: int
+    brokers: int
+    colours: int
+    pieces: tuple[RowGroup, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Layouts:
+    """The layouts of the tables in one file."""
+
+    tables: tuple[TableLayout, ...] = ()
+
+
+def _routed_topologies(path: str, options: Options) -> dict[int, LoadedTopology]:
+    """Open a file without its recovery tables, and return the routed topologies that name such tables, by index."""
+    from momlint.analysers.registry import analysers_of
+    from momlint.readers.inputs.opening import open_bytes
+
+    access = options.access(path)
+    opened = open_bytes(access.read(path), path, access, settings=options.workspace())
+    if opened.deployment is not None or opened.joined:
+        return {}
+    routed = {}
+    for loaded in opened.topologies:
+        if loaded.topology is None or loaded.topology.recovery_file is None:
+            continue
+        if any(analyser.name == "routed" for analyser in analysers_of(loaded)):
+            routed[loaded.index] = loaded
+    return routed
+
+
+@dataclass(frozen=True, slots=True)
+class ListTables(Work[Layouts]):
+    """Lists the row groups of the Parquet tables in each file. The later check of a file reports its errors."""
+
+    paths: tuple[str, ...]
+    options: Options
+    result_type: ClassVar[type[Any]] = Layouts
+    sharded_by: ClassVar[str] = "file"
+
+    @property
+    def units(self) -> int:
+        """Return the number of files."""
+        return len(self.paths)
+
+    def run(self, unit: int) -> Layouts:
+        """List the row groups of one file's tables."""
+        from momlint.analysers.routed.recovery.read import list_pieces
+
+        try:
+            topologies = _routed_topologies(self.paths[unit], self.options)
+        except (OSError, UsageError):
+            return Layouts()
+        layouts = []
+        for index, loaded in topologies.items():
+            topology = loaded.topology
+            if topology is None:
+                continue
+            pieces = list_pieces(topology, loaded.access)
+            if pieces:
+                layouts.append(TableLayout(index, len(topology.brokers), len(topology.colours), tuple(pieces)))
+        return Layouts(tuple(layouts))
+
+    def undecided(self, unit: int, fault: UnitFault) -> Layouts:
+        """Return no tables."""
+        return Layouts()
+
+
+@dataclass
+class CheckBlocks(Work[BlockReport]):
+    """Checks the tables of one topology. Unit i checks the destinations and colours in ``blocks[i]``."""
+
+    path: str
+    options: Options
+    layout: TableLayout
+    blocks: list[tuple[range, range]]
+    result_type: ClassVar[type[Any]] = BlockReport
+    sharded_by: ClassVar[str] = "destination and colour"
+
+    @property
+    def units(self) -> int:
+        """Return the number of blocks."""
+        return len(self.blocks)
+
+    @cached_property
+    def _loaded(self) -> LoadedTopology:
+        return _routed_topologies(self.path, self.options)[self.layout.index]
+
+    def run(self, unit: int) -> BlockReport:
+        """Check one block."""
+        from momlint.analysers.routed.stages import check_block
+
+        topology = self._loaded.topology
+        assert topology is not None
+        return check_block(topology, self.layout.pieces, *self.blocks[unit], self.options.request())
+
+    def undecided(self, unit: int, fault: UnitFault) -> BlockReport:
+        """Return a report with only the fault's reason."""
+        return BlockReport.empty(lost=(phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason),))
+
+
+def check_tables(
+    paths: Sequence[str], options: Options, runner: Runner, least: float
+) -> dict[str, dict[tuple[str, int], Excerpt]]:
+    """Check the tables that need at least `least` CPU seconds. Return `FleetServices.excerpts` for their files.
+
+    Tables with invalid content get no excerpt, so that one task checks them as a whole.
+    """
+    route_seconds = A_ROUTE_BY_SMT if options.engine == "smt" else A_ROUTE
+    checked: dict[str, dict[tuple[str, int], Excerpt]] = {}
+    listed = [*runner.run(ListTables(tuple(paths), options), [TARGET] * len(paths))]
+    for path, layouts in zip(paths, listed, strict=True):
+        for layout in layouts.tables:
+            seconds = route_seconds * sum(piece.rows for piece in layout.pieces)
+            if seconds < least:
+                continue
+            routes_per_block = max(TARGET / route_seconds, layout.brokers**2 / _PAIRS_PER_ROUTE)
+            blocks = blocks_of(layout, routes_per_block, runner.workers)
+            work = CheckBlocks(path, options, layout, blocks)
+            report = BlockReport.joined([*runner.run(work, [seconds / len(blocks)] * len(blocks))])
+            excerpts = checked.setdefault(path, {})
+            if report.usable:
+                excerpts[path, layout.index] = Excerpt(layout.pieces, report)
+    return checked
+
+
+def blocks_of(layout: TableLayout, routes: float, workers: int) -> list[tuple[range, range]]:
+    """Split tables into blocks of (destinations, colours) with about `routes` routes.
+
+    A block ends between row groups where possible, because every block that overlaps a row group reads it. The colours
+    are split too if a worker would otherwise get fewer than two blocks.
+    """
+    # `rows` estimates each destination's routes. `inside` is true if a row group continues after that destination.
+    rows, inside = np.zeros(layout.brokers), np.zeros(layout.brokers, np.bool_)
+    for piece in layout.pieces:
+        rows[piece.lowest : piece.highest + 1] += piece.rows / (piece.highest + 1 - piece.lowest)
+        inside[piece.lowest : piece.highest] = True
+    bounds, block_routes = [0], 0.0
+    for dest in range(layout.brokers - 1):
+        block_routes += rows[dest]
+        if block_routes >= (2 * routes if inside[dest] else routes / 2):
+            bounds.append(dest + 1)
+            block_routes = 0.0
+    parts = min(layout.colours, -(-2 * workers // len(bounds)))
+    colours = [layout.colours * part // parts for part in range(parts + 1)]
+    return [
+        (range(*dests), range(*colour_range))
+        for dests in pairwise([*bounds, layout.brokers])
+        for colour_range in pairwise(colours)
+    ]

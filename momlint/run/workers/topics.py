@@ -1,0 +1,211 @@
+"""Distribute the work on one bridged topology over a runner.
+
+The jobs search shards of topic patterns, follow the declared publications, screen the tolerated failures with the
+solver, check colours and tolerated failures, and check the failures that stop a store (*trials*).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any, ClassVar
+
+from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningTask
+from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
+from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge
+from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
+from momlint.analysers.bridged.propagation.plain_results import PlainResults
+from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
+from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
+from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
+from momlint.run.workers.work import Common, Runner, UnitFault, Work, new_key
+from momlint.source.collector import collector_paused
+
+#: The maximum number of work units per worker.
+_UNITS_PER_WORKER = 32
+
+
+@dataclass(frozen=True, slots=True)
+class Searched:
+    """The results of some shards, or why there are none."""
+
+    results: PlainResults | None = None
+    undecided: str | None = None
+    disagreement: str | None = None
+
+
+class SearchTopics(Work[Searched]):
+    """Searches topic patterns. Unit i searches the shards in ``blocks[i]``."""
+
+    result_type: ClassVar[type[Any]] = Searched
+    sharded_by: ClassVar[str] = "topic"
+
+    def __init__(self, searcher: Searcher, blocks: Sequence[Sequence[Shard]]) -> None:
+        self._searcher = searcher
+        self._blocks = blocks
+        self._key = new_key()
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**self.__dict__, "_searcher": None}
+
+    @property
+    def units(self) -> int:
+        """Return the number of blocks."""
+        return len(self._blocks)
+
+    @property
+    def common(self) -> Common:
+        """Return the topology, which each worker receives once."""
+        return Common(self._key, self._searcher)
+
+    def bind(self, common: Any) -> None:
+        """Restore the topology."""
+        self._searcher = common
+
+    def run(self, unit: int) -> Searched:
+        """Search one block within the time limit of a query."""
+        seconds = self._searcher.engines.timeout or SECONDS
+        try:
+            with collector_paused():
+                results = limited(seconds, lambda: [*map(self._searcher.run, self._blocks[unit])])
+        except ReplayError as error:
+            return Searched(disagreement=str(error))
+        if results is None:
+            return Searched(undecided=f"it takes longer than {seconds:g} s")
+        return Searched(PlainResults.of(results))
+
+    def undecided(self, unit: int, fault: UnitFault) -> Searched:
+        """Return the fault's reason."""
+        return Searched(undecided=fault.reason)
+
+
+@dataclass(frozen=True, slots=True)
+class Covered:
+    """The result of `PublicationCoverage.part`. None leaves the topics to the driver."""
+
+    part: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class FollowPublications(Work[Covered]):
+    """Follows the declared publications of a bridged topology. Unit i follows the topics in ``blocks[i]``."""
+
+    coverage: PublicationCoverage
+    blocks: Sequence[Sequence[Constrained]]
+    result_type: ClassVar[type[Any]] = Covered
+    sharded_by: ClassVar[str] = "topic"
+
+    @property
+    def units(self) -> int:
+        """Return the number of blocks."""
+        return len(self.blocks)
+
+    def run(self, unit: int) -> Covered:
+        """Follow one block."""
+        try:
+            with collector_paused():
+                return Covered(self.coverage.part(self.blocks[unit]))
+        except (TooLarge, ReplayError):
+            return Covered()  # The driver gets the same error, and reports it.
+
+    def undecided(self, unit: int, fault: UnitFault) -> Covered:
+        """Leave the topics to the driver."""
+        return Covered()
+
+
+@dataclass(frozen=True, slots=True)
+class Screened:
+    """The answer to a task of a screening. None leaves it to the driver."""
+
+    risks: Risks | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ScreenFailures(Work[Screened]):
+    """Asks the solver what the tolerated failures of a bridged topology put at risk. Unit i is ``tasks[i]``."""
+
+    screening: Screening
+    tasks: Sequence[ScreeningTask]
+    result_type: ClassVar[type[Any]] = Screened
+    sharded_by: ClassVar[str] = "topic and tolerated failure"
+
+    @property
+    def units(self) -> int:
+        """Return the number of tasks."""
+        return len(self.tasks)
+
+    def run(self, unit: int) -> Screened:
+        """Answer one task."""
+        with collector_paused():
+            return Screened(self.screening.answer(self.tasks[unit]))
+
+    def undecided(self, unit: int, fault: UnitFault) -> Screened:
+        """Leave the task to the driver."""
+        return Screened()
+
+
+@dataclass(frozen=True, slots=True)
+class CheckColours(Work[ColourResult]):
+    """Checks colours or tolerated failures of a bridged topology. Unit i is ``failures.pending[first + i]``."""
+
+    failures: Failures
+    first: int
+    result_type: ClassVar[type[Any]] = ColourResult
+    sharded_by: ClassVar[str] = "colour"
+
+    @property
+    def units(self) -> int:
+        """Return the number of scenarios."""
+        return len(self.failures.pending) - self.first
+
+    def run(self, unit: int) -> ColourResult:
+        """Check one scenario."""
+        with collector_paused():
+            return ColourResult.of(self.failures.preview(self.first + unit, self.failures.timeout or SECONDS))
+
+    def undecided(self, unit: int, fault: UnitFault) -> ColourResult:
+        """Leave the scenario to the driver."""
+        return ColourResult()
+
+
+@dataclass(frozen=True, slots=True)
+class CheckTrials(Work[StoreTrialResult]):
+    """Checks the routes of a bridged topology while stores are stopped. Unit i checks trial i of `previews`."""
+
+    previews: Previews
+    result_type: ClassVar[type[Any]] = StoreTrialResult
+    sharded_by: ClassVar[str] = "store failure"
+
+    @property
+    def units(self) -> int:
+        """Return the number of trials."""
+        return len(self.previews.trials)
+
+    def run(self, unit: int) -> StoreTrialResult:
+        """Check one trial."""
+        with collector_paused():
+            return self.previews.run(unit, self.previews.routes.timeout or SECONDS)
+
+    def undecided(self, unit: int, fault: UnitFault) -> StoreTrialResult:
+        """Leave the trial to the caller."""
+        return StoreTrialResult()
+
+
+def search_shards(runner: Runner, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> list[ShardResult]:
+    """Return the results of shards that need about `seconds` in total. Raise `ReplayError` if the engines disagree."""
+    count = min(len(shards), _UNITS_PER_WORKER * max(runner.workers, 1))
+    bounds = [len(shards) * number // count for number in range(count + 1)]
+    blocks = [shards[begin:end] for begin, end in pairwise(bounds)]
+    results: list[ShardResult] = []
+    searched = [*runner.run(SearchTopics(searcher, blocks), [seconds / count] * count)]
+    for block, result in zip(blocks, searched, strict=True):
+        if result.disagreement is not None:
+            raise ReplayError(result.disagreement)
+        if result.results is None:
+            results += [ShardResult(unfinished=result.undecided) for _ in block]
+        else:
+            results += result.results.restored()
+    return results

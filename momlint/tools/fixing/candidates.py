@@ -1,0 +1,344 @@
+"""Propose candidate fixes for the findings of a bridged topology.
+
+Findings that carry a repair get no candidates; see `momlint.tools.fixing.repairing`.
+
+The change that a finding's help recommends comes first. Candidates are unverified: `momlint.tools.fixing.bridged`
+checks that they add no finding and lose no delivery.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.bridged.deliveries.delivery import check_requirements
+from momlint.analysers.bridged.deliveries.repairs import repairs
+from momlint.analysers.bridged.deliveries.requirement_findings import causes as causes_of
+from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage, missing
+from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
+from momlint.analysers.bridged.model.form import Arc, Need, Relay, relay_of
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.findings import Finding, Fix, Place, Span
+from momlint.model.topology.rewriting import Rewriting, route_of
+from momlint.source.writer import Act, EditSite
+from momlint.tools.fixing.writers import writer_for
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+
+#: The edits that `--safe` allows.
+_SAFE = ("replace", "end_prefix", "join_port")
+#: The maximum number of candidates per finding.
+MAX_CANDIDATES = 40
+_DESCRIPTIONS = {
+    "remove_forwarding": "remove the deny entry",
+    "remove_rejected": "remove the leaf node remote",
+    "limit": "set the hop limit to {}",
+    "limit_subscriptions": "set the subscription hop limit to {}",
+    "add_filter": "add the filter `{}` to the link",
+    "both_ways": "forward in both directions",
+    "replace": "replace `{}` with `{}`",
+    "rename": "change the name to `{}`",
+    "end_prefix": "end the prefix with `{}`",
+    "join_port": "join host and port with a colon",
+    "fan_out": "make `{}` a fanout exchange for the setting",
+    "prefix_import": "add a prefix to the import",
+    "move_before": "raise the priority of the filter",
+}
+
+
+class FixStep(NamedTuple):
+    """One edit: its location, the name of a `Writer` method, the method's other arguments, and a description."""
+
+    site: EditSite
+    act: Act
+    args: tuple[object, ...] = ()
+    text: str = ""
+
+    @property
+    def description(self) -> str:
+        """Return the edit as an instruction."""
+        return self.text or f"{_DESCRIPTIONS[self.act].format(*self.args)} on line {self.site.row + 1}"
+
+
+class CandidateFix(NamedTuple):
+    """A group of edits that may fix a finding.
+
+    `finding` is the index of the finding. `lost` counts the link directions that the edits remove.
+    """
+
+    finding: int
+    steps: tuple[FixStep, ...]
+    lost: int = 0
+
+    def apply(self, rewriting: Rewriting) -> None:
+        """Add the candidate's patches to `rewriting`, or raise `Unpatchable`."""
+        for site, act, args, _ in self.steps:
+            getattr(writer_for(rewriting, site.file), act)(site, *args)
+
+    @property
+    def is_safe(self) -> bool:
+        """Return whether the candidate only corrects syntax, without removing, widening or naming anything."""
+        return all(step.act in _SAFE for step in self.steps)
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """Return the number of removed link directions and the number of edits. Smaller is better."""
+        return self.lost, len(self.steps)
+
+
+def candidates(loaded: LoadedTopology, findings: Sequence[Finding]) -> list[CandidateFix]:
+    """Return the candidate fixes for each finding of a topology, most likely first."""
+    topology = loaded.topology
+    has_fixes = any(
+        finding.code == "MOM803" or (finding.code in _OF_CODE and finding.repair is None) for finding in findings
+    )
+    if topology is None or topology.protocol != "relay" or not has_fixes:
+        return []
+    sites = Sites(loaded, relay_of(topology))
+    files = {source.file for source in loaded.sources}
+    proposed: list[CandidateFix] = []
+    for number, finding in enumerate(findings):
+        if finding.file not in files or finding.repair is not None:
+            continue
+        propose = _OF_CODE.get(finding.code)
+        if propose is not None:
+            proposed += list(propose(sites, number, finding))[:MAX_CANDIDATES]
+    if any(finding.code == "MOM803" for finding in findings):
+        proposed += list(sites.for_reach(findings))[:MAX_CANDIDATES]
+    # Several findings may lead to the same edits. Keep the candidate of the first such finding.
+    return list({candidate.steps: candidate for candidate in reversed(proposed)}.values())[::-1]
+
+
+class Sites:
+    """Maps each link direction of a bridged topology to its source location."""
+
+    def __init__(self, loaded: LoadedTopology, relay: Relay) -> None:
+        self.loaded = loaded
+        self.relay = relay
+        self._traits = loaded.configuration.link_traits() if loaded.configuration is not None else {}
+        self._unmodelled = {link for link, traits in self._traits.items() if traits.unmodelled}
+
+    @cached_property
+    def outcomes(self) -> Outcomes | None:
+        """Return the outcomes of the topic classes, or None if the analysis is too large."""
+        outcomes = Outcomes(self.relay, "graph")
+        try:
+            outcomes.find_faults()
+        except TooLarge:
+            return None
+        return outcomes
+
+    def site(self, arc: Arc, place: Place | None = None) -> EditSite:
+        """Return the source location of a directed link, or of its part at `place`."""
+        place = arc.place if place is None else place
+        file, span, _ = self.loaded.locate(place)
+        link = self.relay.topology.links[arc.link]
+        outward: bool | None = None
+        if not link.one_way:
+            outward = arc.tail == link.tail
+        elif link.id in self._traits:
+            outward = self._traits[link.id].outward
+        return EditSite(file, span, outward, *route_of(place))
+
+    def pointed_at(self, finding: Finding) -> list[EditSite]:
+        """Return the primary and related locations of a finding."""
+        return [
+            EditSite(finding.file, finding.span),
+            *(EditSite(related.file, related.span) for related in finding.related),
+        ]
+
+    def placed(self, finding: Finding) -> list[EditSite]:
+        """Return the locations of a finding, resolved to link filters where possible."""
+        return [self._filter_sites.get((site.file, site.span), site) for site in self.pointed_at(finding)]
+
+    @cached_property
+    def _filter_sites(self) -> dict[tuple[str, Span], EditSite]:
+        sites = (self.site(arc, entry.place) for arc in self.relay.arcs for entry in arc.entries)
+        return {(site.file, site.span): site for site in sites}
+
+    def name_at(self, site: EditSite) -> str:
+        """Return the name at a location, without quotes or a leading `connection` keyword."""
+        source = next((source for source in self.loaded.sources if source.file == site.file), None)
+        start, end = site.span.start, site.span.end
+        if source is None or start.line != end.line or start.line > len(source.lines):
+            return ""
+        text = source.lines[start.line - 1][start.column - 1 : end.column - 1]
+        text = text.removeprefix("connection ").strip()
+        return text[1:-1] if text[:1] in ("'", '"') and text[-1:] == text[:1] else text
+
+    def free(self, name: str) -> str:
+        """Return `name` with a numeric suffix that no file of the topology uses."""
+        number = 2
+        text = "\n".join(line for source in self.loaded.sources for line in source.lines)
+        while f"{name}-{number}" in text:
+            number += 1
+        return f"{name}-{number}"
+
+    # Missing deliveries
+
+    def for_reach(self, findings: Sequence[Finding]) -> Iterator[CandidateFix]:
+        """Yield candidates that restore missing deliveries, singly and grouped by cause."""
+        number = next(index for index, finding in enumerate(findings) if finding.code == "MOM803")
+        outcomes = self.outcomes
+        if outcomes is None:
+            return
+        try:
+            lost = check_requirements(self.relay).lost
+            required = causes_of(lost, outcomes)[0] if lost else []
+            undelivered = [message for message in (*missing(outcomes), *required) if message.changes]
+            analysed = {message.need for message in undelivered}
+            subscribers = {finding.data.get("broker") for finding in findings if finding.code == "MOM803"}
+            for need in self.relay.wanted:
+                if self.relay.names[need.broker] in subscribers and need not in analysed:
+                    undelivered += self._published(outcomes.classes.sets, need)
+        except TooLarge:
+            return
+        causes: dict[Place, list[UndeliveredMessage]] = {}
+        for message in undelivered:
+            assert message.changes is not None
+            causes.setdefault(message.changes[0].place, []).append(message)
+        # Try to fix all messages at once, then those with one cause, and then each message alone.
+        groups = [*causes.values(), *([message] for group in causes.values() for message in group)]
+        if len(causes) > 1:
+            groups.insert(0, undelivered)
+        for group in groups:
+            steps = self._steps(group)
+            if steps is not None:
+                yield CandidateFix(number, steps)
+
+    def _published(self, sets: TopicSets, need: Need) -> Iterator[UndeliveredMessage]:
+        """Yield the missing deliveries where a publisher's topic filter partly overlaps the subscription."""
+        for publication in self.relay.published:
+            if need.pattern is None or publication.pattern is None or publication.broker == need.broker:
+                continue
+            topic = sets.example(Constrained((whole(publication.pattern), whole(need.pattern)), ()))
+            changes = None if topic is None else repairs(self.relay, sets, publication.broker, topic, [need]).get(need)
+            if topic is not None and changes:
+                yield UndeliveredMessage(publication.broker, topic, need, changes)
+
+    def _steps(self, messages: Sequence[UndeliveredMessage]) -> tuple[FixStep, ...] | None:
+        """Return the edits that deliver these messages, or None if one cannot be made automatically."""
+        hops: dict[EditSite, int] = {}
+        demand_hops: dict[EditSite, int] = {}
+        others: dict[tuple[EditSite, str, str], FixStep] = {}
+        for message in messages:
+            for change in message.changes or ():
+                if self.relay.topology.links[change.arc.link].id in self._unmodelled:
+                    return None
+                site = self.site(change.arc, change.place)
+                match change.kind:
+                    case "hops":
+                        hops[site] = max(hops.get(site, 0), change.hop)
+                    case "demand":
+                        demand_hops[site] = max(demand_hops.get(site, 0), change.away)
+                    case "filter":
+                        text = self.relay.language.text(change.topic)
+                        if change.topic == message.topic and message.need.pattern is not None:
+                            text = message.need.name
+                        others[site, "filter", text] = FixStep(site, "add_filter", (text,))
+                    case "denied":
+                        others[site, "denied", ""] = FixStep(site, "remove_forwarding")
+                    case "backwards":
+                        others[site, "backwards", ""] = FixStep(site, "both_ways")
+                    case _:
+                        return None
+        steps = [FixStep(site, "limit", (hop,)) for site, hop in hops.items()]
+        steps += [FixStep(site, "limit_subscriptions", (away,)) for site, away in demand_hops.items()]
+        return (*steps, *others.values())
+
+
+# Candidates by rule
+
+
+#: For each topic syntax, the translation of other syntaxes' wildcards into its own.
+_SIGNS = {
+    "mqtt": str.maketrans("*>", "+#"),
+    "amqp": str.maketrans("+>", "*#"),
+    "nats": str.maketrans("+#", "*>"),
+    "jms": str.maketrans("+#", "*>"),
+}
+
+
+def _of_syntax(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
+    """Yield fixes that convert a filter's wildcards and separators to the broker's syntax."""
+    language = sites.relay.language
+    written = finding.data.get("filter")
+    table = _SIGNS.get(language.syntax)
+    if not isinstance(written, str) or table is None:
+        return
+    other = "." if language.separator == "/" else "/"
+    for text in dict.fromkeys((written, written.replace(other, language.separator))):
+        words = [word.translate(table) if len(word) == 1 else word for word in text.split(language.separator)]
+        new = language.separator.join(words)
+        if new != written:
+            site = EditSite(finding.file, finding.span)
+            yield CandidateFix(number, (FixStep(site, "replace", (written, new)),))
+
+
+def _of_cut_loop(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
+    """Yield a fix that removes the connection that closes a cycle, which the broker rejects."""
+    del sites
+    yield CandidateFix(number, (FixStep(EditSite(finding.file, finding.span), "remove_rejected"),), 1)
+
+
+def _of_refusal(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
+    """Yield fixes for a rejected configuration: end a prefix with a separator, prefix an import, or rename."""
+    site = EditSite(finding.file, finding.span)
+    yield CandidateFix(number, (FixStep(site, "end_prefix", (sites.relay.language.separator,)),))
+    yield CandidateFix(number, (FixStep(site, "prefix_import"),))
+    yield from _of_fix(sites, number, finding)
+
+
+def _of_prefix(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
+    """Yield a fix that appends the separator to a topic prefix."""
+    site = sites.placed(finding)[0]
+    yield CandidateFix(number, (FixStep(site, "end_prefix", (sites.relay.language.separator,)),))
+
+
+def _of_peer(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
+    """Yield a fix that adds the missing colon between a host and its port."""
+    del sites
+    if "client" not in finding.data:
+        yield CandidateFix(number, (FixStep(EditSite(finding.file, finding.span), "join_port"),))
+
+
+def _of_fix(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
+    """Yield the edits for the fix that a finding carries."""
+    written = [(site, sites.name_at(site)) for site in sites.pointed_at(finding)]
+    primary = written[0][0]
+    steps: list[FixStep] = []
+    match finding.fix:
+        case Fix("fan_out", names):
+            steps = [FixStep(primary, "fan_out", names)]
+        case Fix("make_unique", names):
+            clashing = [pair for pair in written if pair[1] in names] if names else written[:1]
+            steps = [FixStep(site, "rename", (sites.free(name),)) for site, name in clashing if name]
+        case Fix("make_equal", names):
+            steps = [
+                FixStep(site, "rename", (new,)) for site, old in written if old in names for new in names if new != old
+            ]
+    return (CandidateFix(number, (step,)) for step in steps)
+
+
+def _of_shadow(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
+    """Yield fixes that move a filter above the filter that shadows it."""
+    first, *others = sites.placed(finding)
+    for other in others:
+        yield CandidateFix(number, (FixStep(first, "move_before", (other,)),))
+
+
+_OF_CODE: dict[str, Callable[[Sites, int, Finding], Iterator[CandidateFix]]] = {
+    "MOM802": _of_cut_loop,
+    "MOM805": _of_shadow,
+    "MOM806": _of_syntax,
+    "MOM808": _of_peer,
+    "MOM809": _of_fix,
+    "MOM810": _of_fix,
+    "MOM811": _of_fix,
+    "MOM812": _of_prefix,
+    "MOM813": _of_refusal,
+}
+#: The rules that have fixes in bridged topologies.
+BRIDGED_CODES = frozenset((*_OF_CODE, "MOM801", "MOM803", "MOM804"))

@@ -1,0 +1,152 @@
+"""Apply the correction that an undelivered message (MOM803) leads to, if it is unique and safe.
+
+`momlint.lint.corrections` finds the *corrections*: small edits, such as a respelt word or a reversed direction, after
+which the message arrives. This module refuses one that is ambiguous, edits a requirement or a grant, or stops other
+messages.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import yaml
+
+from momlint.base.spelling import WORD
+from momlint.findings import Finding, Position
+from momlint.lint.corrections import UNDELIVERED, CorrectionSearchResult, Corrector
+from momlint.lint.near_misses import NearMiss
+from momlint.model.network.facts import RECEIVE, Ability, NameRules, facts_of
+from momlint.readers.inputs.opened import Opened
+from momlint.readers.inputs.overview import gaps, real_location
+from momlint.source.decoding import Text
+from momlint.source.patching import Patches, Unpatchable
+from momlint.source.template_variables import PLACEHOLDER
+from momlint.tools.fixing.checker import Snapshot
+from momlint.tools.fixing.deliveries import input_loses
+from momlint.tools.fixing.trials import FixTrials
+from momlint.tools.fixing.verification import UNUSED_SUPPRESSIONS, identity, is_better
+
+#: The maximum number of corrections in one pass.
+_MAX_CORRECTIONS = 20
+#: A check may stop at the first edit that delivers. A fix must try all equally small edits, so its budget is larger.
+_EFFORT = 8
+
+
+def apply_corrections(trials: FixTrials, state: Snapshot, why: dict[tuple[object, ...], str]) -> tuple[Snapshot, bool]:
+    """Return the state after the corrections, and whether the user must choose the edit for a remaining finding.
+
+    `why` receives the reason for each correction that is not applied.
+    """
+    refused: dict[Finding, CorrectionSearchResult] = {}
+    for _ in range(_MAX_CORRECTIONS):
+        findings = [finding for finding in state.findings if finding.code == UNDELIVERED and finding not in refused]
+        if not findings:
+            break
+        corrector = Corrector(state.opened, trials.checker.options, effort=_EFFORT)
+        for finding in findings:
+            answer = corrector.of_finding(finding)
+            try:
+                if answer.corrections and not _reverses_topology_link(state, answer.corrections[0].edit):
+                    words = WORD.findall(corrector.near_misses.text_at(answer.corrections[0].edit.line))
+                    names_topic = not set(words).isdisjoint(WORD.findall(str(finding.data.get("topic", ""))))
+                    state = _corrected(trials, state, answer, names_topic=names_topic)
+                    break  # The other findings are out of date now.
+            except Unpatchable as reason:
+                why[identity(finding)] = str(reason)
+                refused[finding] = answer
+        else:
+            break  # No correction was applied.
+    choices = [answer.corrections for finding, answer in refused.items() if finding in state.findings]
+    return state, any(len(corrections) > 1 or corrections[0].changes_requirement for corrections in choices)
+
+
+def _reverses_topology_link(state: Snapshot, edit: NearMiss) -> bool:
+    """Return whether an edit reverses a link of a topology file. Another fix makes such a link two-way instead."""
+    return edit.kind == "direction" and any(
+        source.file == edit.file and edit.file not in loaded.kinds
+        for loaded in state.opened.topologies
+        for source, _ in loaded.documents
+    )
+
+
+def _corrected(trials: FixTrials, state: Snapshot, answer: CorrectionSearchResult, *, names_topic: bool) -> Snapshot:
+    """Apply the only correction of an answer, or raise `Unpatchable`.
+
+    A line that does not name the topic, such as the filter ``#``, carries other topics too. For such a line, prefer the
+    variant of the edit that keeps the present direction.
+    """
+    correction, *others = answer.corrections
+    edit = correction.edit
+    choices = ", or ".join(
+        f"{choice.edit.text} at {choice.edit.file}:{choice.edit.line[1]}" for choice in answer.corrections
+    )
+    if correction.causes:
+        raise Unpatchable(f"the candidate fix would cause {correction.causes[0]}: {choices}")
+    if others or not answer.is_exhaustive:
+        raise Unpatchable(f"several edits may deliver the message: {choices}")
+    if correction.changes_requirement:
+        raise Unpatchable(f"`fix` never edits a requirement: {choices}")
+    unread = (
+        real_location(state.opened, gap.file or "", gap.span) for gap in gaps(state.opened, state.opened.topologies)
+    )
+    if any(file == edit.file for file, _ in unread):
+        raise Unpatchable(f"the file has settings that momlint does not model: {choices}")
+    # A misspelt setting carries nothing if no other setting has that word, or if MOM805 reports it as unused.
+    is_unused = edit.kind == "spelling" and (
+        not correction.replaces_name
+        or any(
+            (finding.code, finding.file, finding.span.start.line) == ("MOM805", *edit.line)
+            for finding in state.findings
+        )
+    )
+    variants = (edit, edit.wider) if names_topic else (edit.wider or edit,)
+    for variant in filter(None, variants):
+        contents = {**state.contents, edit.file: _patched(trials, state, variant)}
+        opened = trials.checker.open(trials.unit, contents)
+        if _rights(opened) != _rights(state.opened):
+            raise Unpatchable(f"`fix` never edits a grant: {choices}")
+        if is_unused or not input_loses(state.opened, opened):
+            after = trials.checker.check(trials.unit, contents, opened=opened)
+            if not is_better(state.findings, after.findings, UNUSED_SUPPRESSIONS):
+                raise Unpatchable(f"the candidate fix would leave or add other findings: {choices}")
+            return after._replace(changes=(*state.changes, (edit.file, f"{variant.text} on line {edit.line[1]}")))
+    raise Unpatchable(f"the candidate fix would stop messages that are delivered now: {choices}")
+
+
+def _rights(opened: Opened) -> set[tuple[Ability, str, bool]]:
+    """Return each pattern that the files allow or deny to a user."""
+    facts = (fact for part in opened.joined.values() for fact in facts_of(part.network))
+    rights = (fact for fact in facts if isinstance(fact, NameRules) and fact.ability.action != RECEIVE)
+    return {
+        (right.ability, rule.pattern, rule.denies) for right in rights for rule in right.rules if not rule.is_default
+    }
+
+
+def _patched(trials: FixTrials, state: Snapshot, edit: NearMiss) -> bytes:
+    try:
+        patches = Patches(trials.checker.read(edit.file, trials.unit, state.contents))
+    except OSError as error:
+        raise Unpatchable(f"momlint cannot edit {edit.file}") from error
+    for span, _, new in edit.replacements:
+        # An XML tag looks like a placeholder, and `${topic}` is EMQX's own syntax.
+        placeholders = PLACEHOLDER.finditer(_setting_at(edit.file, patches.text, span.start))
+        if any(not match["angled"] and match["braced"] != "topic" for match in placeholders):
+            raise Unpatchable(f"the setting has a placeholder: {edit.text} at {edit.file}:{edit.line[1]}")
+        patches.replace(span, new)
+    return patches.made()
+
+
+def _setting_at(file: str, text: Text, position: Position) -> str:
+    """Return the line at a position. In YAML or JSON, return only the value there, because a line can hold several."""
+    line = text.line(position.line - 1)
+    if not file.endswith((".yaml", ".yml", ".json")):
+        return line
+    line_start = text.starts[position.line - 1]
+    with suppress(yaml.YAMLError):  # A template of a YAML file has no values yet.
+        for token in yaml.scan(text.text):
+            start, end = token.start_mark.index - line_start, token.end_mark.index - line_start
+            if isinstance(token, yaml.ScalarToken) and start < position.column <= end:
+                # The scanner takes an unquoted ``{{ name }}`` for two mappings around a value.
+                is_in_template = line.count("{{", 0, max(start, 0)) > line.count("}}", 0, max(start, 0))
+                return line if is_in_template else line[max(start, 0) : end]
+    return line

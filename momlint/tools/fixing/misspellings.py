@@ -1,0 +1,57 @@
+"""Finds the only name that a misspelt host, queue, topic or broker can mean."""
+
+from __future__ import annotations
+
+from momlint.base.faults import FaultTrait, fault_of
+from momlint.base.phrasing import fields_of, phrases_in
+from momlint.base.spelling import WORD, differ_in_number, is_near, is_slip
+from momlint.findings import Finding
+from momlint.readers.inputs.opened import Opened
+
+#: A shorter name of a broker is often one edit from another by chance.
+_SHORTEST = 4
+
+
+def is_misspelling(host: str, name: str) -> bool:
+    """Return whether a host is one typing error from a name, and not its sibling, as ``mq-2`` and ``mq-uk`` may be."""
+    if not is_near(host, name, 1) or differ_in_number(host, name):
+        return False
+    written, meant = WORD.findall(host.lower()), WORD.findall(name.lower())
+    if len(written) != len(meant):
+        return "".join(written) == "".join(meant)
+    is_one_word = len(written) == 1
+    return all(
+        sorted(word) == sorted(other) or is_slip(word, other) or (is_one_word and len(word) != len(other))
+        for word, other in zip(written, meant, strict=True)
+    )
+
+
+def misspelt_client_name(finding: Finding) -> tuple[str, str] | None:
+    """Return the name in a client's setting that fails a requirement, and the required name."""
+    copies = (copy for copy in (finding, *finding.repeats) if (copy.file, copy.span) == (finding.file, finding.span))
+    for part in (part for copy in copies for part in phrases_in(copy.phrase)):
+        if FaultTrait.MISSPELT_NAME in fault_of(part).traits:
+            written, meant = str(fields_of(part)["name"]), str(fields_of(part)["meant"])
+            return (written, meant) if is_misspelling(written, meant) else None
+    return None
+
+
+def misspelt_key(finding: Finding) -> tuple[str, str] | None:
+    """Return an unknown key of a topology file, and the valid key that is one typing error away."""
+    fields = fields_of(finding.phrase)
+    if finding.code != "MOM102" or "near" not in fields:
+        return None
+    written, meant = str(fields_of(fields.get("message", "")).get("key", "")), str(fields["near"])
+    return (written, meant) if is_misspelling(written, meant) else None
+
+
+def misspelt_broker(finding: Finding, opened: Opened) -> tuple[str, str] | None:
+    """Return an undeclared broker that is used once, and the only declared one that is an edit away."""
+    if FaultTrait.UNDECLARED_BROKER not in fault_of(finding.phrase).traits:
+        return None
+    written = str(fields_of(finding.phrase)["name"])
+    declared = {broker.id for loaded in opened.topologies if loaded.topology for broker in loaded.topology.brokers}
+    match [name for name in declared if is_near(written, name, 1)]:
+        case [meant] if len(meant) >= _SHORTEST and is_misspelling(written, meant):
+            return written, meant
+    return None

@@ -1,0 +1,292 @@
+"""Corrects a host, a port or a setting's name in Compose and Kubernetes deployments, if exactly one value fits.
+
+This module proposes the edits, and `momlint.tools.fixing.value_trials` verifies them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import takewhile, zip_longest
+from typing import Final, TypeAlias
+
+from momlint.base.faults import FaultTrait, traits_in
+from momlint.base.hosts import is_loopback
+from momlint.base.phrasing import listed, reason_of
+from momlint.comparison.effects.table import kinds
+from momlint.findings import Finding, Fix, Span
+from momlint.findings.masking import unmasked
+from momlint.readers.inputs.model import Unit
+from momlint.source.patching import Patch, Unpatchable
+from momlint.tools.fixing.checker import Checker, Snapshot
+from momlint.tools.fixing.dialling import DialledAddress, HostPort, dialled_addresses, replacements
+from momlint.tools.fixing.misspellings import misspelt_broker, misspelt_client_name, misspelt_key
+from momlint.tools.fixing.value_edits import EditableText
+from momlint.tools.fixing.value_trials import AddressTrial, ValueEdit, ValueFix, ValueTrials, finding_key
+
+_Addresses: TypeAlias = Mapping[Unit, Sequence[DialledAddress]]
+_FORMATS: Final = ("compose", "kubernetes")
+#: The most addresses that are tried in place of one.
+_MAX_CHOICES: Final = 12
+#: These match the right name of a setting, with the kind and the path of its resource.
+_ACCESS: Final = re.compile(
+    r"(?i)pass|secret|token|credential|jaas|sasl|user(?!Operator)|auth|acl|permission|principal|(?:key|trust)store"
+)
+_PLACEMENT: Final = re.compile(r"(?i)affinity|toleration|topologySpread|nodeSelector|disruption|(?<![a-z])rack")
+_STORED_DATA: Final = re.compile(
+    r"(?i)retention|cleanup|delet|expir|(?<![a-z])ttl|max.?(?:age|length)|storage(?![._]?(?:replication|partitions))"
+    r"|persisten|(?:log|data|store).?dir|(?:node|broker|cluster).?id"
+)
+
+
+class ValueFixer:
+    """Corrects the values of one run. `contents` receives the edited files."""
+
+    def __init__(self, checker: Checker, contents: dict[str, bytes]) -> None:
+        self._checker = checker
+        self._contents = contents
+        self._trials = ValueTrials(checker, contents)
+        #: The outcome of each address that was tried together with those of other clients.
+        self._connections: dict[Hashable, bool | None] = {}
+        #: The reason why each finding is not fixed, by its identity and its line.
+        self.declined: dict[tuple[object, ...], str] = {}
+
+    def fix(self) -> list[ValueFix]:
+        """Apply one fix after another. The checker then has the deployments of the edited files."""
+        fixes: list[ValueFix] = []
+        retried_at = 0
+        while True:
+            if fix := self._next_fix():
+                fixes.append(fix)
+                self._trials.accept(fix)
+            elif self.declined and retried_at < len(fixes):
+                # A later fix may have removed the obstacle to an earlier one.
+                retried_at = len(fixes)
+                self.declined.clear()
+            else:
+                return fixes
+
+    def _next_fix(self) -> ValueFix | None:
+        """Return the next verified fix: the first edit, with as many of the independent others as pass together."""
+        self._connections.clear()
+        states = {unit: self._checker.current(unit, self._contents) for unit in self._checker.files}
+        addresses = {
+            unit: [*dialled_addresses(state.opened)]
+            for unit, state in states.items()
+            if state.findings and _is_packaged(unit)
+        }
+        self._try_clients_together(states, addresses)
+        batch: list[ValueEdit] = []
+        for edit in self._edits(states, addresses):
+            if edit.is_independent:
+                batch.append(edit)
+            elif fix := self._first_verified(batch) or self._first_verified([edit]):
+                return fix
+            else:
+                batch = []
+        return self._first_verified(batch)
+
+    def _first_verified(self, edits: Sequence[ValueEdit]) -> ValueFix | None:
+        """Verify edits together, or else in halves. Decline each edit that fails alone."""
+        if not edits:
+            return None
+        try:
+            return self._trials.verified(edits)
+        except Unpatchable as reason:
+            if len(edits) == 1:
+                self.declined[finding_key(edits[0].finding)] = str(reason)
+                return None
+        middle = len(edits) // 2
+        return self._first_verified(edits[:middle]) or self._first_verified(edits[middle:])
+
+    def _edits(self, states: Mapping[Unit, Snapshot], addresses: _Addresses) -> Iterator[ValueEdit]:
+        """Yield an edit for each finding that has one. Several overlays may share a finding."""
+        proposed = set()
+        for unit, state in states.items():
+            for finding in state.findings:
+                key = finding_key(finding)
+                if key in self.declined or key in proposed:
+                    continue
+                edit = None
+                try:
+                    if names := misspelt_broker(finding, state.opened) or misspelt_key(finding):
+                        edit = _renaming(finding, self._trials.text(finding.file, unit), *names, is_independent=True)
+                        edit = edit._replace(restores_entry=True)
+                    elif unit in addresses:
+                        edit = self._fix_finding(unit, state, finding, addresses[unit])
+                except Unpatchable as reason:
+                    self.declined[key] = str(reason)
+                if edit:
+                    proposed.add(key)
+                    yield edit
+
+    def _try_clients_together(self, states: Mapping[Unit, Snapshot], addresses: _Addresses) -> None:
+        """Try one other address for each client in every trial. A client's address affects no other caller."""
+        by_caller: dict[str, list[AddressTrial]] = {}
+        settings = set()
+        for unit, own_addresses in addresses.items():
+            findings = states[unit].findings
+            faults = {finding.stable_location for finding in findings if finding_key(finding) not in self.declined}
+            for dialled in own_addresses:
+                is_wrong = dialled.role == "client" and dialled.faults and dialled.fault_location in faults
+                if is_wrong and dialled.caller not in by_caller and dialled.location not in settings:
+                    settings.add(dialled.location)
+                    with suppress(Unpatchable):  # `_redirect` meets the same obstacle, and declines the finding.
+                        by_caller[dialled.caller] = [*self._address_trials(unit, states[unit], dialled)]
+        for column in zip_longest(*by_caller.values()):
+            trials = [trial for trial in column if trial]
+            if len(trials) > 1:
+                with suppress(Unpatchable):  # `_connecting` then tries each address alone.
+                    self._connections.update(zip(map(_trial_key, trials), self._trials.connect(trials), strict=True))
+
+    def _address_trials(self, unit: Unit, state: Snapshot, dialled: DialledAddress) -> Iterator[AddressTrial]:
+        text = self._trials.text(dialled.location[0], unit)
+        for group in takewhile(lambda group: len(group) <= _MAX_CHOICES, replacements(state.opened, dialled)):
+            for address in (address for address in group if address != dialled.address):
+                for patches in text.address_edits(dialled.location[1], dialled.address, address)[:1]:
+                    yield AddressTrial(dialled, address, text, patches)
+
+    def _fix_finding(
+        self, unit: Unit, state: Snapshot, finding: Finding, addresses: Sequence[DialledAddress]
+    ) -> ValueEdit | None:
+        """Return the edit for a finding, or None if it is about something else. Raise `Unpatchable` to decline."""
+        for copy in (finding, *finding.repeats):
+            if copy.fix is not None and copy.fix.act == "respell":
+                return self._respell(unit, copy, copy.fix)
+        if names := misspelt_client_name(finding):
+            text = self._trials.text(finding.file, unit)
+            if not text.is_packaging:
+                raise Unpatchable("the name is not in a Compose or Kubernetes file, so it may be right elsewhere")
+            return _renaming(finding, text, *names)
+        faulty = (dialled for dialled in addresses if dialled.faults)
+        wrong = {dialled.address: dialled for dialled in faulty if dialled.fault_location == finding.stable_location}
+        if wrong and (finding.is_at_cause or any(_is_confirmed(dialled, addresses) for dialled in wrong.values())):
+            raise Unpatchable("several settings agree on the address, so the broker's listener or name may be wrong")
+        if wrong:
+            return self._redirect(unit, state, finding, [*wrong.values()], addresses)
+        if FaultTrait.ADVERTISED_LOCALLY in traits_in(finding.phrase):
+            raise Unpatchable("clients on the broker's machine may need the loopback address")
+        if reason_of(finding.phrase) == "client-refused":
+            raise Unpatchable("the client's host and port are not the cause, and `fix` never edits a credential")
+        return None
+
+    def _respell(self, unit: Unit, finding: Finding, fix: Fix) -> ValueEdit:
+        parent, written, meant, *others = fix.names
+        if others:
+            raise Unpatchable(f"several names fit: {listed([meant, *others])}")
+        if _ACCESS.search(f"{parent}.{meant}"):
+            raise Unpatchable("`fix` never edits a credential or a grant")
+        if _PLACEMENT.search(f"{parent}.{meant}"):
+            raise Unpatchable("`fix` adds no placement rule, because that can move pods or keep them from starting")
+        text = self._trials.text(finding.file, unit)
+        if not text.is_packaging:
+            raise Unpatchable("`fix` corrects the names of settings only in Compose and Kubernetes files")
+        reference = re.compile(rf"(?:\$[{{(]?|\bkey[\"']?: *[\"']?){re.escape(written)}\b")
+        for file, lines in (source for state in self._trials.current([text.file]) for source in state.sources.items()):
+            if any(map(reference.search, unmasked(lines))):
+                raise Unpatchable(f"{file} refers to `{written}`, so the name may be needed")
+        edit = text.name_edit(finding.span, written, meant)
+        lines = next(
+            state.sources[text.file] for state in self._trials.current([text.file]) if text.file in state.sources
+        )
+        activated = f"{parent}.{meant} {_value_of(unmasked(lines), finding.span)}"
+        if _STORED_DATA.search(activated) or _has_effect_on_running_system(parent, meant, activated):
+            raise Unpatchable(f"`{meant}` would take effect, and that can move or delete stored messages")
+        return ValueEdit(finding, text, [edit], f"replace `{written}` with `{meant}`")
+
+    def _redirect(
+        self,
+        unit: Unit,
+        state: Snapshot,
+        finding: Finding,
+        wrong: Sequence[DialledAddress],
+        addresses: Sequence[DialledAddress],
+    ) -> ValueEdit:
+        """Correct all wrong addresses of one setting, or none."""
+        text = self._trials.text(wrong[0].location[0], unit)
+        if wrong[0].role == "client" and not text.is_packaging:
+            raise Unpatchable("the address is not in a Compose or Kubernetes file, so it may be right elsewhere")
+        setting = wrong[0].caller, wrong[0].location
+        taken = {other.address for other in addresses if (other.caller, other.location) == setting}
+        edits, changes = [], []
+        for dialled in wrong:
+            address, address_edits = self._only_fit(text, dialled, replacements(state.opened, dialled))
+            if address in taken:
+                raise Unpatchable(
+                    f"only `{address}` fits in place of `{dialled.address}`, and it would be listed twice"
+                )
+            taken.add(address)
+            edits += address_edits
+            changes.append(f"`{dialled.address}` with `{address}`")
+        description, is_client = f"replace {', '.join(changes)}", wrong[0].role == "client"
+        return ValueEdit(finding, text, edits, description, is_address=True, is_independent=is_client)
+
+    def _only_fit(
+        self, text: EditableText, dialled: DialledAddress, groups: Sequence[Sequence[HostPort]]
+    ) -> tuple[HostPort, list[Patch]]:
+        """Return the only address that connects, with its edits. A refused login does not rule an address out."""
+        for group in groups:
+            if len(group) > _MAX_CHOICES:
+                raise Unpatchable(f"{len(group)} addresses may fit in place of `{dialled.address}`")
+            others = (address for address in group if address != dialled.address)
+            fitting = {address: edits for address in others if (edits := self._connecting(text, dialled, address))}
+            if len(fitting) > 1:
+                raise Unpatchable(f"several addresses fit: {listed([*map(str, fitting)])}")
+            if fitting:
+                return fitting.popitem()
+        raise Unpatchable(f"no other host or port fits in place of `{dialled.address}`")
+
+    def _connecting(self, text: EditableText, dialled: DialledAddress, address: HostPort) -> list[Patch]:
+        """Return the edits that give a caller another address, or none if it does not connect there."""
+        for patches in text.address_edits(dialled.location[1], dialled.address, address):
+            trial = AddressTrial(dialled, address, text, patches)
+            key = _trial_key(trial)
+            connects = self._connections[key] if key in self._connections else self._trials.connect([trial])[0]
+            if connects is not None:
+                return patches if connects else []
+        raise Unpatchable(f"a variable, an anchor, a secret, a default or another file supplies `{dialled.address}`")
+
+
+def _is_packaged(unit: Unit) -> bool:
+    return not isinstance(unit, str) and any(package.format in _FORMATS for package in unit.packages)
+
+
+def _trial_key(trial: AddressTrial) -> Hashable:
+    return trial.dialled.key, trial.address, trial.text.file, *trial.patches
+
+
+def _renaming(
+    finding: Finding, text: EditableText, written: str, meant: str, *, is_independent: bool = False
+) -> ValueEdit:
+    patch = text.value_edit(finding.span, written, meant)
+    return ValueEdit(finding, text, [patch], f"replace `{written}` with `{meant}`", is_independent=is_independent)
+
+
+def _value_of(lines: Sequence[str], key: Span) -> str:
+    """Return the rest of a key's line, and the lines that are nested in it."""
+    margin = " " * key.start.column
+    nested = takewhile(lambda line: line.startswith(margin) or line.lstrip()[:1] in ("", "#"), lines[key.end.line :])
+    return " ".join([lines[key.end.line - 1][key.end.column - 1 :], *nested])
+
+
+def _has_effect_on_running_system(parent: str, name: str, activated: str) -> bool:
+    """Return whether ``--base`` has a row for a field of a custom resource, or for a key in its `activated` text."""
+    kind = kinds().get(parent.partition(".")[0])
+    if kind is None:
+        return False
+    paths = (field.split(".") for row in kind.rows for field in row.fields)
+    inner_paths = (path[path.index(name) + 1 :] for path in paths if name in path)
+    # An alias may stand for any key.
+    return any("*" in activated or all("*" in key or key in activated for key in path) for path in inner_paths)
+
+
+def _is_confirmed(dialled: DialledAddress, addresses: Sequence[DialledAddress]) -> bool:
+    """Return whether other settings suggest that the broker is wrong, and not the address."""
+    others = [other for other in addresses if other.location != dialled.location]
+    is_repeated = any(other.address == dialled.address for other in others)
+    if dialled.role == "server":
+        closed = {other.address.port for other in others if "no-listener" in other.faults & dialled.faults}
+        return is_repeated or dialled.address.port in closed
+    is_reached = any(other.connects and other.remote.broker is dialled.remote.broker for other in others)
+    return is_repeated and not is_reached and not is_loopback(dialled.address.host)

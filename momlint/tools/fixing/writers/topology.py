@@ -1,0 +1,242 @@
+"""Edit the links, filters and hop limits of a bridged topology file.
+
+An `EditSite` locates an edit by its key path: ``("links", 2)`` is the third link, and ``("links", 2, "topics", 0)`` is
+its first filter. The `children` of a mapping alternate between keys and values. The methods raise `Unpatchable` if the
+text cannot be edited safely. A *short* link is written as ``[a, b]``, or only in ``neighbours``.
+"""
+
+from __future__ import annotations
+
+from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.model.topology.resolved import Link
+from momlint.model.topology.rewriting import Rewriting, parallel_links, route_of
+from momlint.source.nodes import Document, MappingNode, Node, ScalarNode, SequenceNode
+from momlint.source.patching import Patches, Unpatchable, has_comment
+from momlint.source.writer import EditSite, Writer
+
+
+class TopologyWriter(Writer):
+    """Edits a topology file. `rewriting` takes the edits of ``neighbours``, which may be in other files."""
+
+    def __init__(self, patches: Patches, rewriting: Rewriting) -> None:
+        super().__init__(patches)
+        self.rewriting = rewriting
+        self.loaded = rewriting.loaded
+
+    def remove_forwarding(self, site: EditSite) -> None:
+        """Remove one direction or filter of a link, or the link if nothing else remains."""
+        if self.is_short(site):
+            if site.outward is None:
+                self.disconnect(site)
+                return
+            ends = self.ends(self.resolved(site))
+            tail, head = map(yaml_name, reversed(ends) if site.outward else ends)
+            self._write_out(site, f"{{from: {tail}, to: {head}}}")
+            self._unlist(self.resolved(site))
+            return
+        link = self.link(site)
+        filters = link.get("topics")
+        is_all = filters is None or not isinstance(filters.value, SequenceNode) or len(filters.value.children) == 1
+        # To remove all forwarding in one direction of a two-way link, keep only the opposite direction.
+        if site.outward is not None and link.get("between") is not None and (len(site.path) < 4 or is_all):
+            self.turn(link, outward=not site.outward)
+            self._unlist(self.resolved(site))
+            return
+        if len(site.path) >= 4 and filters is not None and isinstance(filters.value, SequenceNode):
+            if link.get("between") is not None and site.outward is not None:
+                raise Unpatchable("the filter applies to both directions")
+            if len(filters.value.children) > 1:
+                index = site.path[3]
+                assert isinstance(index, int)
+                self.patches.change_items(filters.value, [index])
+                return
+        self.patches.change_items(self.links(site), [self.index(site)])
+        self._unlist(self.resolved(site))
+
+    def disconnect(self, site: EditSite) -> None:
+        """Remove all links of the connection from this document."""
+        self._require_own(site)
+        self._unlist(self.resolved(site))
+        if self.document(site.document).find(site.path[:2]) is None:
+            return  # Only `neighbours` declares the link.
+        name = None if self.is_short(site) else _scalar_text(self.link(site), "connection")
+        links = self.links(site)
+        gone = [
+            index
+            for index, item in enumerate(links.items)
+            if name is not None and isinstance(item, MappingNode) and _scalar_text(item, "connection") == name
+        ]
+        self.patches.change_items(links, gone or [self.index(site)])
+
+    def limit(self, site: EditSite, hops: int) -> None:
+        """Set `max_hops` on a link."""
+        self.count(site, "max_hops", hops)
+
+    def limit_subscriptions(self, site: EditSite, away: int) -> None:
+        """Set `demand_hops` on a link."""
+        self.count(site, "demand_hops", away)
+
+    def count(self, site: EditSite, key: str, value: int) -> None:
+        """Set a numeric key of a link, appending the key if it is missing."""
+        if self.is_short(site):
+            tail, head = map(yaml_name, self.ends(self.resolved(site)))
+            self._write_out(site, f"{{between: [{tail}, {head}], {key}: {value}}}")
+            return
+        link = self.link(site)
+        setting = link.get(key)
+        if setting is not None:
+            if setting.via or setting.alias is not None:
+                raise Unpatchable("the limit comes from an anchor or a merge key")
+            self.patches.replace_scalar(setting.value, str(value))
+        else:
+            self.patches.change_items(link, (), {len(link.children) // 2 - 1: [f"{key}: {value}"]})
+
+    def add_filter(self, site: EditSite, filter_: str) -> None:
+        """Append a filter to the `topics` of a link."""
+        filters = self.link(site).get("topics")
+        if filters is None or not isinstance(filters.value, SequenceNode):
+            raise self.unsupported(site)
+        last = len(filters.value.children) - 1
+        self.patches.change_items(filters.value, (), {last: [f"{{filter: {yaml_name(filter_)}}}"]})
+
+    def both_ways(self, site: EditSite) -> None:
+        """Replace the `from` and `to` keys of a link with `between`."""
+        link = self.link(site)
+        ends = [link.get("from"), link.get("to")]
+        keys = [entry.key.text for entry in link.entries]
+        if None in ends or len(keys) * 2 != len(link.children) or abs(keys.index("from") - keys.index("to")) != 1:
+            raise Unpatchable("the link's `from` and `to` keys are not adjacent")
+        if any(entry is not None and (entry.via or entry.alias is not None) for entry in ends):
+            raise Unpatchable("the link comes from an anchor")
+        order = sorted((entry for entry in ends if entry is not None), key=lambda entry: keys.index(entry.key.text))
+        first, last = order
+        names = [self.source(entry.value) for entry in ends if entry is not None]
+        self._replace(first.key, last.value, f"between: [{', '.join(names)}]")
+        self.rewriting.set_neighbours(*self.ends(self.resolved(site)), are_linked=True)
+
+    def move_before(self, site: EditSite, other: EditSite) -> None:
+        """Move a single-line filter above another filter of the same link."""
+        filters = self.link(site).get("topics")
+        old_index, new_index = (location.path[3] if len(location.path) >= 4 else None for location in (site, other))
+        if site.path[:2] != other.path[:2] or filters is None or not isinstance(filters.value, SequenceNode):
+            raise self.unsupported(site)
+        if not isinstance(old_index, int) or not isinstance(new_index, int) or old_index <= new_index:
+            raise self.unsupported(site)
+        start, end = self.patches.place_of(filters.value.items[old_index])
+        text = self.patches.text.text[start:end]
+        if "\n" in text or "&" in text:
+            raise Unpatchable("the filter spans several lines or has an anchor")
+        self.patches.change_items(filters.value, [old_index], {new_index - 1: [text]})
+
+    def end_prefix(self, site: EditSite, separator: str) -> None:
+        """Append the separator to the `strip` and `add` prefixes."""
+        self._require_own(site)
+        document = self.document(site.document)
+        entry = document.find(site.path)
+        if not isinstance(entry, MappingNode) or document.locate(site.path).via:
+            raise self.unsupported(site)
+        for key in ("strip", "add"):
+            setting = entry.get(key)
+            if (
+                setting is not None
+                and isinstance(setting.value, ScalarNode)
+                and not setting.value.text.endswith(separator)
+            ):
+                self.patches.replace_scalar(setting.value, yaml_name(f"{setting.value.text}{separator}"))
+
+    def turn(self, link: MappingNode, *, outward: bool) -> None:
+        """Make a two-way link one-way: from its first broker if `outward`, otherwise from its second."""
+        entry = link.get("between")
+        if entry is None or entry.via or entry.alias is not None or not isinstance(entry.value, SequenceNode):
+            raise Unpatchable("the link comes from an anchor")
+        ends = [self.source(item) for item in entry.value.items]
+        tail, head = ends if outward else reversed(ends)
+        start = self.patches.place_of(link)[0]
+        margin = entry.key.start_column
+        gap = ", " if self.patches.text.text[start : start + 1] == "{" else f"{self.patches.line_break}{' ' * margin}"
+        self._replace(entry.key, entry.value, f"from: {tail}{gap}to: {head}")
+
+    def _replace(self, first: Node, last: Node, text: str) -> None:
+        start, end = self.patches.place_of(first)[0], self.patches.place_of(last)[1]
+        if has_comment(self.patches.text.text[start:end]):
+            raise Unpatchable("a comment would be lost")
+        self.patches.put(start, end, text)
+
+    def _write_out(self, site: EditSite, text: str) -> None:
+        """Write a short link as the mapping `text`."""
+        document = self.document(site.document)
+        pair = document.find(site.path[:2])
+        if pair is None:
+            self.rewriting.add_link(site.document, text)
+        elif document.locate(site.path[:2], "value").via:
+            raise Unpatchable("the link comes from an anchor")
+        else:
+            self.patches.replace_value(pair, text)
+
+    def _unlist(self, link: Link) -> None:
+        """Remove the ends of a link from each other's ``neighbours``, unless another two-way link joins them."""
+        if not parallel_links(self.loaded, link):
+            self.rewriting.set_neighbours(*self.ends(link), are_linked=False)
+
+    def _require_own(self, site: EditSite) -> None:
+        self.rewriting.require_own_entry_at(site.document, site.path)
+
+    # Look-ups
+
+    def document(self, number: int) -> Document:
+        """Return a document as it is written."""
+        return self.loaded.documents[number][1]
+
+    def is_short(self, site: EditSite) -> bool:
+        """Return whether the link at the given source location has no mapping of its own."""
+        self._require_own(site)
+        return not isinstance(self.document(site.document).find(site.path[:2]), MappingNode)
+
+    def resolved(self, site: EditSite) -> Link:
+        """Return the record of the link at the given source location."""
+        assert self.loaded.topology is not None
+        for link in self.loaded.topology.links:
+            if route_of(link.place) == (site.document, site.path[:2]):
+                return link
+        raise self.unsupported(site)
+
+    def ends(self, link: Link) -> tuple[str, str]:
+        """Return the names of a link's brokers."""
+        assert self.loaded.topology is not None
+        brokers = self.loaded.topology.brokers
+        return brokers[link.tail].id, brokers[link.head].id
+
+    def links(self, site: EditSite) -> SequenceNode:
+        """Return the document's list of links."""
+        node = self.document(site.document).find(("links",))
+        if not isinstance(node, SequenceNode):
+            raise self.unsupported(site)
+        return node
+
+    def link(self, site: EditSite) -> MappingNode:
+        """Return the link at the given source location."""
+        if site.path[:1] != ("links",) or len(site.path) < 2 or self.is_short(site):
+            raise self.unsupported(site)
+        document = self.document(site.document)
+        node = document.find(site.path[:2])
+        if not isinstance(node, MappingNode) or document.locate(site.path[:2]).via:
+            raise Unpatchable("the link comes from an anchor")
+        return node
+
+    def index(self, site: EditSite) -> int:
+        """Return the index of the link at the given source location."""
+        index = site.path[1]
+        assert isinstance(index, int)
+        return index
+
+    def source(self, node: Node) -> str:
+        """Return the source text of a scalar."""
+        if not isinstance(node, ScalarNode):
+            raise Unpatchable("expected a broker name")
+        start, end = self.patches.place_of(node)
+        return self.patches.text.text[start:end]
+
+
+def _scalar_text(link: MappingNode, key: str) -> str | None:
+    entry = link.get(key)
+    return entry.value.text if entry is not None and isinstance(entry.value, ScalarNode) else None

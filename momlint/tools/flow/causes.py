@@ -1,0 +1,122 @@
+"""Finds the lines that deliver a message to a broker, or that block it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, repairs
+from momlint.analysers.bridged.model.form import Need
+from momlint.analysers.bridged.search.classes import Passed
+from momlint.analysers.bridged.search.graph import Copy
+from momlint.base.phrasing import arrow
+from momlint.base.search import shortest_paths
+from momlint.findings import Place
+from momlint.tools.flow.conditions import Crossing
+from momlint.tools.flow.message import REASONS, TracedMessage
+
+
+class DeliveryCause(NamedTuple):
+    """A line that forwards a message over `hop`, or that blocks it for the given `reason`."""
+
+    place: Place
+    hop: str
+    reason: str = ""
+
+
+class Explanation(NamedTuple):
+    """Why a message arrives or not. `path` is a shortest path, or empty if the message does not arrive.
+
+    `lines` are on every path, or else block the path with the fewest obstacles. `alternatives` are on some paths.
+    `crossings` are the hops of `path`, or else those up to the first obstacle and those with an obstacle.
+    """
+
+    path: list[str]
+    lines: list[DeliveryCause]
+    alternatives: list[DeliveryCause]
+    crossings: Sequence[Crossing] = ()
+
+
+def explain(message: TracedMessage, goal: int) -> Explanation:
+    """Explain the delivery of a message to broker index `goal`, which must not be its origin."""
+    relay, origin = message.relay, message.start.broker
+    names = relay.names
+    path = _shortest_path(message, goal, ())
+    if not path:
+        need = Need(goal, None, "", relay.topology.place)
+        obstacles = repairs(relay, message.classes.sets, origin, message.topic_class.example, [need]).get(need, ())
+        lines = [
+            DeliveryCause(change.setting, arrow((names[change.tail], names[change.head])), _reason(change))
+            for change in obstacles
+        ]
+        return Explanation([], lines, [], _blocked_crossings(message, obstacles))
+
+    def cause(step: Passed) -> DeliveryCause:
+        arc = relay.arcs[step.arc]
+        return DeliveryCause(message.place(step), arrow((names[arc.tail], names[arc.head])))
+
+    required = {line.place: line for line in map(cause, path) if not _shortest_path(message, goal, {line.place})}
+    others = {line.place: line for line in map(cause, _steps_towards(message, goal)) if line.place not in required}
+    return Explanation(
+        [names[origin], *(names[relay.arcs[step.arc].head] for step in path)],
+        [*required.values()],
+        [] if _shortest_path(message, goal, others) else [*others.values()],
+        [_crossing(message, step) for step in path],
+    )
+
+
+def _crossing(message: TracedMessage, step: Passed) -> Crossing:
+    relay = message.relay
+    arc = relay.arcs[step.arc]
+    return Crossing(
+        relay.names[arc.tail], relay.names[arc.head], relay.topology.links[arc.link].id, message.place(step)
+    )
+
+
+def _reason(obstacle: DeliveryChange) -> str:
+    return obstacle.selector.reason if obstacle.selector else REASONS[obstacle.kind]
+
+
+def _blocked_crossings(message: TracedMessage, obstacles: Sequence[DeliveryChange]) -> list[Crossing]:
+    """Return the hops that lead to the first obstacle, and each hop that has one."""
+    relay = message.relay
+    blocked: dict[int, Crossing] = {}
+    for obstacle in sorted(obstacles, key=lambda obstacle: obstacle.hop):
+        source, target = relay.names[obstacle.tail], relay.names[obstacle.head]
+        link = relay.topology.links[obstacle.arc.link].id
+        blocked.setdefault(obstacle.hop, Crossing(source, target, link, obstacle.setting, _reason(obstacle)))
+    if not blocked:
+        return []
+    first = min(obstacles, key=lambda obstacle: obstacle.hop)
+    before = _shortest_path(message, first.tail, ())
+    return [*(_crossing(message, step) for step in before), *blocked.values()]
+
+
+def _shortest_path(message: TracedMessage, goal: int, avoided: Collection[Place]) -> tuple[Passed, ...]:
+    """Return a shortest path that uses none of the `avoided` filters, or an empty tuple."""
+
+    def leaving(copy: Copy) -> list[tuple[Passed, Copy]]:
+        return [(step, after) for step, after in message.graph[copy] if message.place(step) not in avoided]
+
+    return next((path for copy, path in shortest_paths(message.start, leaving) if copy.broker == goal), ())
+
+
+def _steps_towards(message: TracedMessage, goal: int) -> list[Passed]:
+    """Return the steps that lead to a copy's first arrival at `goal`, in declaration order."""
+    incoming: dict[Copy, list[tuple[Passed, Copy]]] = defaultdict(list, {message.start: []})
+    queue = [message.start]
+    for copy in queue:
+        if copy.broker == goal:
+            continue
+        for step, after in message.graph[copy]:
+            if after not in incoming:
+                queue.append(after)
+            incoming[after].append((step, copy))
+    steps = []
+    queue = [copy for copy in incoming if copy.broker == goal]
+    for copy in queue:
+        for step, before in incoming.pop(copy, ()):
+            steps.append(step)
+            queue.append(before)
+    return sorted(steps)

@@ -1,0 +1,150 @@
+"""Connects a topology to its source lines and to the input that momlint could not read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.compat.part_names import current_part_name
+from momlint.findings.masking import mask_lines
+from momlint.findings.masking.variables import excerpt
+from momlint.model.topology.spellings import SCENARIO_KEYS
+from momlint.readers.inputs.overview import gaps, real_location
+
+if TYPE_CHECKING:
+    from momlint.findings import Place, Span
+    from momlint.model.topology import LoadedTopology
+    from momlint.readers.inputs.opened import Opened
+
+
+class SourceLine(NamedTuple):
+    """A location in the user's files. `text` is the line, with secrets masked."""
+
+    file: str
+    span: Span
+    text: str
+
+    @property
+    def location(self) -> str:
+        """Return ``file:line``."""
+        return f"{self.file}:{self.span.start.line}"
+
+
+class OpenedTopology:
+    """A topology with brokers, and the input that it was read from."""
+
+    def __init__(self, opened: Opened, loaded: LoadedTopology) -> None:
+        assert loaded.topology is not None
+        self.opened = opened
+        self.loaded = loaded
+        self.topology = loaded.topology
+        self.bridged = self.topology.protocol == "relay"
+        self.brokers = [broker.id for broker in self.topology.brokers]
+        self._masked: dict[str, list[str]] = {}
+
+    @cached_property
+    def other_parts(self) -> list[OpenedTopology]:
+        """Return the other topologies of the same network."""
+        parts = self.opened.network_of(self.loaded)
+        return [OpenedTopology(self.opened, part) for part in parts if part is not self.loaded]
+
+    @cached_property
+    def name(self) -> str:
+        """Return the name of the network."""
+        return self.opened.network_name(self.topology)
+
+    def is_called(self, name: str) -> bool:
+        """Return whether `name` is the name of this part, of its network or of its deployment."""
+        parts = [loaded.topology.name for loaded in self.opened.topologies if loaded.topology is not None]
+        if current_part_name(name, parts) == self.topology.name:
+            return True
+        return name in (self.name, self.opened.deployment and self.opened.deployment.name)
+
+    @cached_property
+    def failure_lists(self) -> dict[str, Sequence[str]]:
+        """Return the names in each group and scenario of the topology file that describes the deployment."""
+        lists: dict[str, Sequence[str]] = {}
+        for model in self.opened.describing_files:
+            scenarios = [getattr(model.failures, key) for key in SCENARIO_KEYS] if model.failures else []
+            for section in filter(None, (*scenarios, model.groups)):
+                lists.update((name, members or ()) for name, members in section.items())
+        return lists
+
+    def line(self, place: Place) -> SourceLine:
+        """Return the source line of a topology entry."""
+        return self.line_at(*self.loaded.locate(place)[:2])
+
+    def line_at(self, file: str, span: Span) -> SourceLine:
+        """Return a line of one of the topology's sources."""
+        if file not in self._masked:
+            self._masked[file] = [*mask_lines(self.lines_of(file))]
+        lines = self._masked[file]
+        text = excerpt(lines, span.start.line, [span]) if 0 < span.start.line <= len(lines) else ""
+        return SourceLine(*real_location(self.opened, file, span), text.strip())
+
+    def has_line_of(self, other: OpenedTopology, file: str, span: Span) -> bool:
+        """Return whether a line of `other` is in any source of this topology, or is blank or missing."""
+        return "".join(other.lines_of(file)[span.start.line - 1 : span.start.line]).strip() in self._all_lines
+
+    def lacks(self, other: OpenedTopology, file: str) -> list[int]:
+        """Return the numbers of the lines in a source of `other` that no source of this topology has."""
+        return [number for number, line in enumerate(other.lines_of(file), 1) if line.strip() not in self._all_lines]
+
+    @property
+    def files(self) -> Iterable[str]:
+        """Return the names of the topology's sources."""
+        return self._sources.keys()
+
+    def lines_of(self, file: str) -> Sequence[str]:
+        """Return the lines of one of the topology's sources, with their secrets."""
+        return self._sources.get(file, ())
+
+    @cached_property
+    def _sources(self) -> dict[str, Sequence[str]]:
+        joined = self.opened.joined.get(self.loaded.index)
+        applications = () if joined is None else joined.network.attached.applications
+        of_clients = {file: text.lines for application in applications for file, text in application.owner.texts}
+        return of_clients | {source.file: source.lines for source in reversed(self.loaded.sources)}
+
+    @cached_property
+    def _all_lines(self) -> set[str]:
+        return {"", *(line.strip() for lines in self._sources.values() for line in lines)}
+
+
+def topologies_of(units: Iterable[Opened]) -> list[OpenedTopology]:
+    """Return the topologies that have brokers."""
+    return [
+        OpenedTopology(unit, loaded)
+        for unit in units
+        for loaded in unit.topologies
+        if loaded.topology and loaded.topology.brokers
+    ]
+
+
+def unread_input(units: Iterable[Opened], selected: Iterable[OpenedTopology]) -> list[str]:
+    """Describe the unread input of the `selected` topologies, and of units in which no broker could be read."""
+    chosen = {id(topology.loaded) for topology in selected}
+    descriptions: list[str] = []
+    for unit in units:
+        selected_here = [loaded for loaded in unit.topologies if id(loaded) in chosen]
+        if not selected_here and topologies_of([unit]):
+            continue
+        problems = [
+            *gaps(
+                unit,
+                [
+                    *selected_here,
+                    *(loaded for loaded in unit.topologies if not (loaded.topology and loaded.topology.brokers)),
+                ],
+            )
+        ]
+        descriptions += [f"{problem.file}:{problem.span.start.line}: {problem.message}" for problem in problems]
+        if not problems:
+            descriptions += [
+                f"{loaded.source.file}: `{section}` has errors"
+                for loaded in selected_here
+                if loaded.topology is not None
+                for section in sorted(loaded.topology.incomplete)
+            ]
+    return [*dict.fromkeys(descriptions)]

@@ -1,0 +1,11 @@
+"""Serve an editable version of the `momlint.tools.view` page to a browser on the same machine.
+
+Start with `momlint.tools.studio.session`, which holds the state. `momlint.tools.studio.requests` validates the edits,
+and `momlint.tools.studio.editing` writes them as YAML patches.
+
+- The studio patches the YAML text, because writing it again would reformat other lines. Revision numbers keep two
+  windows from overwriting each other. Above 30,000 pairs times scenarios, it computes paths on demand.
+- Any website can send requests to localhost, so the studio checks a token and the `Host`, `Origin` and `Sec-Fetch-Site`
+  headers. The token is not a cookie, which browsers would send automatically.
+- Checks run in the main thread, where a signal can cancel them. A subprocess for each would cost time and memory.
+"""

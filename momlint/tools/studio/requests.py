@@ -1,0 +1,415 @@
+"""Validate requests from the studio page and turn them into edits of a topology.
+
+A form field that the user did not change leaves its YAML untouched.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from momlint.base.errors import MomlintError
+from momlint.tools.studio.attributes import (
+    Attributes,
+    broker_attributes,
+    figure,
+    filter_of,
+    link_attributes,
+    list_of,
+    names_of,
+    per_direction,
+    quoted,
+    topic_attributes,
+)
+from momlint.tools.studio.editing import Editing
+from momlint.tools.studio.removing import has_id
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Link, Topology
+
+_MAX_LETTERS = 200
+_INTERESTS = ("subscriptions", "publications")
+
+
+class RequestRefused(MomlintError):
+    """A rejected request. `status` is the HTTP status code."""
+
+    def __init__(self, status: int, text: str) -> None:
+        super().__init__(text)
+        self.status = status
+
+
+class Renamed(NamedTuple):
+    """A request to rename a broker or topic before the rest of an edit."""
+
+    kind: str
+    name: str
+    new: str
+
+
+class EditRequest(NamedTuple):
+    """A validated edit. `rename` is applied first. `do` then makes the edit, and may list what else it removed.
+
+    `says` is the status message. `removes` is set if the edit removes something that a specification may refer to.
+    """
+
+    says: str
+    do: Callable[[Editing], Sequence[str] | None]
+    rename: Renamed | None = None
+    removes: bool = False
+
+
+def parse_edit(request: Mapping[str, Any]) -> EditRequest:
+    """Parse a request into an edit. Raise `RequestRefused` if it is invalid."""
+    action = request.get("do")
+    read = PARSERS.get(action) if isinstance(action, str) else None
+    if read is None:
+        raise RequestRefused(400, "unknown studio action")
+    return read(request)
+
+
+# Brokers
+
+
+def _add_broker(request: Mapping[str, Any]) -> EditRequest:
+    name, attributes = word(request, "name"), _broker_from_request(request)
+    return EditRequest(f"Broker {name} added", lambda editing: editing.add_broker(name, attributes))
+
+
+def _change_broker(request: Mapping[str, Any]) -> EditRequest:
+    old, name, attributes = word(request, "old"), word(request, "name"), _broker_from_request(request)
+
+    def do(editing: Editing) -> None:
+        known = (broker_attributes(broker) for broker in editing.topology.brokers if broker.id == name)
+        editing.change_broker(name, _new(attributes, known))
+
+    return EditRequest(f"Broker {name} changed", do, Renamed("broker", old, name))
+
+
+def _broker_from_request(request: Mapping[str, Any]) -> Attributes:
+    tags = names(request, "tags")
+    return {
+        **{key: quoted(word(request, key)) for key in ("site", "address")},
+        "tags": names_of(tags) if tags else None,
+        "processing_ms": figure(_number(request, "processing_ms", 0.0), 0.0),
+        "transit": "false" if request.get("transit") is False else None,
+    }
+
+
+# Links
+
+
+def _add_link(request: Mapping[str, Any]) -> EditRequest:
+    name, (tail, head), one_way = word(request, "name"), _ends(request), request.get("one_way") is True
+    attributes = _link_from_request(request, tail, head)
+    return EditRequest(
+        f"Link from {tail} to {head} added",
+        lambda editing: editing.add_link(tail, head, name, attributes, one_way=one_way),
+    )
+
+
+def _change_link(request: Mapping[str, Any]) -> EditRequest:
+    old, name = word(request, "old"), word(request, "name")
+    tail, head = _ends(request)
+    one_way = request.get("one_way") is True
+    attributes = _link_from_request(request, tail, head)
+
+    def do(editing: Editing) -> None:
+        brokers = [broker.id for broker in editing.topology.brokers]
+        new = _new(attributes, (link_attributes(link, brokers) for link in editing.topology.links if link.id == old))
+        if new.pop("topics", "") != "":  # The filters have changed. They are edited one by one.
+            editing.change_filters(old, _filters(request))
+        editing.change_link(old, name, tail, head, new, one_way=one_way)
+
+    return EditRequest(f"Link {old} changed", do)
+
+
+def _ends(request: Mapping[str, Any]) -> tuple[str, str]:
+    return word(request, "from"), word(request, "to")
+
+
+def _link_from_request(request: Mapping[str, Any], tail: str, head: str) -> Attributes:
+    """Read the attributes of a link from a request. Only bridged topologies send filters and hop limits."""
+    one_way = request.get("one_way") is True
+    attributes: Attributes = {
+        "cost": _both_ways(request, "cost", 1.0, tail, head, one_way=one_way),
+        "latency_ms": _both_ways(request, "latency_ms", 0.0, tail, head, one_way=one_way),
+        "availability": figure(_number(request, "availability", None), None),
+    }
+    if "filters" in request:
+        filters = _filters(request)
+        connection = word(request, "connection")
+        attributes["connection"] = quoted(connection)
+        attributes["max_hops"] = figure(_number(request, "max_hops", None), None)
+        attributes["topics"] = None if filters is None else list_of(filters)
+    return attributes
+
+
+def _both_ways(
+    request: Mapping[str, Any], key: str, usual: float, tail: str, head: str, *, one_way: bool
+) -> str | None:
+    forth = _number(request, key, usual)
+    back = None if one_way else _number(request, f"{key}_back", None)
+    return per_direction(forth, back, usual, tail, head)
+
+
+def _filters(request: Mapping[str, Any]) -> list[Attributes] | None:
+    """Read a link's topic filters from a request, or raise `RequestRefused`.
+
+    None means that it forwards every topic.
+    """
+    entries = request.get("filters")
+    if entries is None:
+        return None
+    if not isinstance(entries, list) or not all(isinstance(entry, dict) for entry in entries):
+        raise RequestRefused(400, "`filters` must be a list of filters")
+    filters = []
+    for entry in entries:
+        pattern = word(entry, "filter")
+        if not pattern:
+            raise RequestRefused(422, "a filter cannot be empty")
+        strip, add, to, to_syntax = (word(entry, key) for key in ("strip", "add", "to", "to_syntax"))
+        filters.append(filter_of(pattern, strip, add, deny=entry.get("deny") is True, to=to, to_syntax=to_syntax))
+    return filters
+
+
+# Topics, subscriptions and publications
+
+
+def _add_topic(request: Mapping[str, Any]) -> EditRequest:
+    name, publishers, subscribers = word(request, "name"), names(request, "publishers"), names(request, "subscribers")
+    attributes = _topic_from_request(request)
+    return EditRequest(
+        f"Topic {name} added", lambda editing: editing.add_topic(name, publishers, subscribers, attributes)
+    )
+
+
+def _change_topic(request: Mapping[str, Any]) -> EditRequest:
+    old, name = word(request, "old"), word(request, "name")
+    publishers, subscribers = names(request, "publishers"), names(request, "subscribers")
+    attributes = _topic_from_request(request)
+
+    def do(editing: Editing) -> None:
+        known = (topic_attributes(topic) for topic in editing.topology.topics if topic.name == name)
+        editing.change_topic(name, publishers, subscribers, _new(attributes, known))
+
+    return EditRequest(f"Topic {name} changed", do, Renamed("topic", old, name))
+
+
+def _topic_from_request(request: Mapping[str, Any]) -> Attributes:
+    """Read the latency and hop limits that a request contains."""
+    return {key: figure(_number(request, key, None), None) for key in ("max_latency_ms", "max_hops") if key in request}
+
+
+def _interest(request: Mapping[str, Any]) -> tuple[str, str, str]:
+    section = request.get("section")
+    if section not in _INTERESTS:
+        raise RequestRefused(400, "`section` must be `subscriptions` or `publications`")
+    return section, word(request, "at"), word(request, "filter")
+
+
+def _add_interest(request: Mapping[str, Any]) -> EditRequest:
+    section, broker, pattern = _interest(request)
+    return EditRequest(
+        f"{_describe_interest(section, broker, pattern)} added",
+        lambda editing: editing.add_interest(section, broker, pattern),
+    )
+
+
+def _change_interest(request: Mapping[str, Any]) -> EditRequest:
+    (section, broker, pattern), number = _interest(request), whole(request.get("number"))
+    return EditRequest(
+        f"{_describe_interest(section, broker, pattern)} changed",
+        lambda editing: editing.change_interest(section, number, broker, pattern),
+    )
+
+
+def _remove_interest(request: Mapping[str, Any]) -> EditRequest:
+    (section, broker, pattern), number = _interest(request), whole(request.get("number"))
+    return EditRequest(
+        f"{_describe_interest(section, broker, pattern)} removed",
+        lambda editing: editing.remove_interest(section, number),
+    )
+
+
+def _describe_interest(section: str, broker: str, pattern: str) -> str:
+    return f"{'Subscription' if section == 'subscriptions' else 'Publication'} {pattern} at {broker}"
+
+
+# Removals
+
+
+def _remove(noun: str, remove: Callable[[Editing, str], list[str]], request: Mapping[str, Any]) -> EditRequest:
+    name = word(request, "name")
+    return EditRequest(f"{noun} {name} removed", lambda editing: remove(editing, name), removes=True)
+
+
+#: The request parsers, by action name.
+PARSERS: dict[str, Callable[[Mapping[str, Any]], EditRequest]] = {
+    "add-broker": _add_broker,
+    "add-link": _add_link,
+    "add-topic": _add_topic,
+    "add-interest": _add_interest,
+    "change-broker": _change_broker,
+    "change-link": _change_link,
+    "change-topic": _change_topic,
+    "change-interest": _change_interest,
+    "remove-broker": partial(_remove, "Broker", Editing.remove_broker),
+    "remove-link": partial(_remove, "Link", Editing.remove_link),
+    "remove-topic": partial(_remove, "Topic", Editing.remove_topic),
+    "remove-interest": _remove_interest,
+}
+
+
+# Form values
+
+
+def forms(loaded: LoadedTopology) -> dict[str, Any]:
+    """Return the form values for the brokers, links, topics, subscriptions and publications of a topology."""
+    topology = loaded.topology
+    assert topology is not None
+    return {
+        "relayed": topology.protocol == "relay",
+        "brokers": [
+            {
+                "site": broker.site or "",
+                "address": broker.address or "",
+                "tags": list(broker.tags),
+                "processing_ms": _shown(broker.processing_ms, 0.0),
+                "transit": broker.transit,
+            }
+            for broker in topology.brokers
+        ],
+        "links": [_link_form(loaded, link) for link in topology.links],
+        "topics": [
+            {
+                "name": topic.name,
+                "publishers": [topology.brokers[broker].id for broker in topic.publishers],
+                "subscribers": [topology.brokers[broker].id for broker in topic.subscribers],
+                "max_latency_ms": _shown(topic.max_latency_ms, None),
+                "max_hops": _shown(topic.max_hops, None),
+            }
+            for topic in topology.topics
+        ],
+        "interests": [
+            {
+                "section": section,
+                "number": number,
+                "at": topology.brokers[interest.broker].id,
+                "filter": interest.filter,
+            }
+            for section, interests in zip(_INTERESTS, (topology.subscriptions, topology.publications), strict=True)
+            for number, interest in enumerate(interests or ())
+        ],
+    }
+
+
+def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
+    topology = loaded.topology
+    assert topology is not None
+    form: dict[str, Any] = {
+        "name": link.id if has_id(loaded, link) else "",
+        "from": topology.brokers[link.tail].id,
+        "to": topology.brokers[link.head].id,
+        "one_way": link.one_way,
+        "cost": _shown(link.cost, 1.0),
+        "cost_back": _shown(link.cost_back, link.cost),
+        "latency_ms": _shown(link.latency_ms, 0.0),
+        "latency_ms_back": _shown(link.latency_ms_back, link.latency_ms),
+        "availability": _shown(link.availability, None),
+    }
+    if topology.protocol == "relay":
+        form |= {
+            "connection": link.connection or "",
+            "max_hops": _shown(link.max_hops, None),
+            "filters": None
+            if link.filters is None
+            else [
+                {
+                    "filter": entry.filter,
+                    "strip": entry.strip,
+                    "add": entry.add,
+                    "deny": entry.deny,
+                    "to": entry.to or "",
+                    "to_syntax": entry.to_syntax or "",
+                }
+                for entry in link.filters
+            ],
+        }
+    return form
+
+
+# Values
+
+
+def _new(attributes: Attributes, known: Iterator[Attributes]) -> Attributes:
+    """Return the attributes that differ from those of the first `known` element, if there is one."""
+    before = next(known, {})
+    return {key: value for key, value in attributes.items() if value != before.get(key)}
+
+
+def _shown(value: float | None, usual: float | None) -> str:
+    return figure(value, usual) or ""
+
+
+def word(request: Mapping[str, Any], key: str) -> str:
+    """Read an optional short string from a request and strip it. Raise `RequestRefused` if it is invalid."""
+    value = request.get(key, "")
+    if not isinstance(value, str) or len(value) > _MAX_LETTERS:
+        raise RequestRefused(400, f"`{key}` must be a string of at most {_MAX_LETTERS} characters")
+    return value.strip()
+
+
+def names(request: Mapping[str, Any], key: str) -> tuple[str, ...]:
+    """Read a list of names from a request and remove duplicates. Raise `RequestRefused` if it is invalid."""
+    value = request.get(key, [])
+    if not isinstance(value, list) or not all(isinstance(name, str) for name in value):
+        raise RequestRefused(400, f"`{key}` must be a list of names")
+    return tuple(dict.fromkeys(value))
+
+
+def _number(request: Mapping[str, Any], key: str, usual: float | None) -> float | None:
+    raw = request.get(key)
+    if raw is None or (isinstance(raw, str) and not raw.strip()):
+        return usual
+    try:
+        value = float(raw)
+    except (TypeError, ValueError, OverflowError) as error:
+        raise RequestRefused(400, f"`{key}` must be a number") from error
+    if not math.isfinite(value):
+        raise RequestRefused(400, f"`{key}` must be a number")
+    return value
+
+
+def whole(value: object) -> int:
+    """Return `value` as a list index. Raise `RequestRefused` if it is not an integer."""
+    if not isinstance(value, int) or isinstance(value, bool):
+        raise RequestRefused(400, "an index must be an integer")
+    return value
+
+
+def lost_specifications(before: Topology, after: Topology) -> list[int]:
+    """Return the indices of the specifications that were valid before an edit and now name a removed element."""
+    from momlint.analysers.temporal.parse import parse
+    from momlint.analysers.temporal.resolve import resolve
+    from momlint.analysers.temporal.syntax import FormulaError
+    from momlint.analysers.temporal.vocabulary import names_of as vocabulary
+
+    if len(before.specs) != len(after.specs):
+        return []
+    lost = []
+    old, new = vocabulary(before), vocabulary(after)
+    for number, spec in enumerate(after.specs):
+        try:
+            formula = parse(spec.text, spec.logic)
+            resolve(formula, old)
+        except FormulaError:
+            continue
+        try:
+            resolve(formula, new)
+        except FormulaError:
+            lost.append(number)
+    return lost

@@ -1,0 +1,139 @@
+"""Describe the brokers and links of a routed or bridged topology."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Literal
+
+from momlint.base.phrasing import arrow, joined
+from momlint.findings.masking import mask
+from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Shape, SourceLocations
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Broker, Link, Topic
+
+#: The maximum number of topics in a page.
+MAX_TOPICS = 3_000
+#: The maximum number of filters in a link's description.
+_MAX_FILTERS = 6
+#: The shape for each noun. Any other noun is drawn as a resource.
+_SHAPES: dict[str, Shape] = {
+    "broker": "broker",
+    "topic": "topic",
+    "queue": "queue",
+    "bus": "exchange",
+    "function": "function",
+}
+
+
+def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: SourceLocations) -> Picture:
+    """Build a diagram of the brokers and links, without positions."""
+    topology = loaded.topology
+    assert topology is not None
+    picture = Picture(topology.name, loaded.source.file, kind)
+    names = picture.names = topology.names
+    picture.noun = names.common_noun(broker.id for broker in topology.brokers)
+    is_content = loaded.content is not None
+    members = {member.broker for cluster in topology.clusters if cluster.members[1:] for member in cluster.members}
+    for number, broker in enumerate(topology.brokers):
+        at = places.of(loaded, broker.place)
+        shown, noun = names.shown(broker.id), names.noun(broker.id).singular
+        shape = "member" if broker.id in members else _SHAPES.get(noun, "resource")
+        about, site = _about_broker(broker), mask(broker.site or "")
+        picture.brokers.append(DrawnBroker(shown, about, at, broker.external, noun=noun, shape=shape, site=site))
+        for place in (broker.place, broker.place.key):
+            picture.broker_sources.setdefault(places.position(loaded, place), set()).add(number)
+    for number, link in enumerate(topology.links):
+        at = places.of(loaded, link.place)
+        filters = _filters(link) if kind == "relayed" and not is_content else ()
+        id_ = arrow(picture.brokers[end].id for end in (link.tail, link.head)) if is_content else link.id
+        latency = f"{_both(link.latency_ms, link.latency_ms_back)} ms" if link.has_latency else ""
+        picture.links.append(
+            DrawnLink(id_, link.tail, link.head, link.one_way, _about_link(link), at, filters=filters, latency=latency)
+        )
+        picture.link_sources.setdefault(places.position(loaded, link.place), set()).add(number)
+        for row, entry in enumerate(link.filters or ()):
+            position = places.position(loaded, entry.place)
+            picture.link_sources.setdefault(position, set()).add(number)
+            picture.filter_sources.setdefault(position, set()).add((number, row))
+    return picture
+
+
+def _filters(link: Link) -> tuple[str, ...]:
+    """Describe each filter of a link and its remapping, such as ``status → site/1/status``."""
+    if link.filters is None:
+        return ("all topics",)
+    descriptions = []
+    for entry in link.filters:
+        text, strip, add = mask(entry.filter), mask(entry.strip), mask(entry.add)
+        if entry.deny:
+            text = f"not {text}"
+        elif entry.to is not None:
+            text += f" → {mask(entry.to)}"
+        elif not text.startswith(strip):
+            text += f" ({strip} → {add or 'no prefix'})"
+        elif strip != add:
+            text += f" → {add}{text.removeprefix(strip)}"
+        descriptions.append(text)
+    return tuple(descriptions) or ("no topics",)
+
+
+def add_topics(picture: Picture, loaded: LoadedTopology, topics: Sequence[Topic], places: SourceLocations) -> None:
+    """Add up to `MAX_TOPICS` topics to `picture`."""
+    for topic in topics[:MAX_TOPICS]:
+        at = places.of(loaded, topic.place.key)
+        picture.topics.append(DrawnTopic(topic.name, topic.publishers, topic.subscribers, at))
+    if len(topics) > MAX_TOPICS:
+        picture.notes.append(f"This page lists {MAX_TOPICS:,} of {len(topics):,} topics.")
+
+
+def _about_broker(broker: Broker) -> str:
+    parts = []
+    if broker.external:
+        parts.append("external")
+    if broker.site is not None:
+        parts.append(f"site {broker.site}")
+    if broker.address is not None:
+        parts.append(broker.address)
+    if broker.processing_ms:
+        parts.append(f"{broker.processing_ms:g} ms")
+    if broker.availability is not None:
+        parts.append(f"availability {broker.availability:g}")
+    if broker.tags:
+        parts.append(f"tags {joined(broker.tags)}")
+    if not broker.transit:
+        parts.append("no transit")
+    return ", ".join(parts)
+
+
+def _about_link(link: Link) -> str:
+    """Describe a link's cost, latency, availability, hop limit and filters. Omit the default values."""
+    parts = []
+    if link.cost != 1 or link.cost_back is not None:
+        parts.append(f"cost {_both(link.cost, link.cost_back)}")
+    if link.latency_ms or link.latency_ms_back:
+        parts.append(f"{_both(link.latency_ms, link.latency_ms_back)} ms")
+    if link.availability is not None:
+        parts.append(f"availability {link.availability:g}")
+    if link.max_hops is not None:
+        parts.append(f"at most {link.max_hops} hops")
+    if link.filters is not None:
+        filters = []
+        for entry in link.filters[:_MAX_FILTERS]:
+            words = f"{'not ' if entry.deny else ''}{entry.filter}"
+            if entry.strip:
+                words += f" (strips prefix {entry.strip})"
+            if entry.add:
+                words += f" (adds prefix {entry.add})"
+            if entry.to is not None:
+                words += f" (as {entry.to})"
+            filters.append(words)
+        if len(link.filters) > _MAX_FILTERS:
+            filters.append(f"{len(link.filters) - _MAX_FILTERS:,} more")
+        parts.append(f"forwards {'; '.join(filters)}" if filters else "forwards nothing")
+    return ", ".join(parts)
+
+
+def _both(forth: float, back: float | None) -> str:
+    return f"{forth:g}" if back is None or back == forth else f"{forth:g} (reverse {back:g})"

@@ -1,0 +1,324 @@
+"""Check files and collect the report and topology diagrams for a page."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from itertools import count
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.registry import analysers_of, complete
+from momlint.base.access import reason
+from momlint.base.read_cache import caching
+from momlint.compat.part_names import current_part_name
+from momlint.findings.masking import mask_finding
+from momlint.lint import FileResult, Options, Unit, check_opened, merge
+from momlint.readers.inputs import opening
+from momlint.readers.inputs.model import first_file
+from momlint.readers.inputs.opened import without_included
+from momlint.readers.inputs.units import units_of
+from momlint.source.collector import collector_paused
+from momlint.tools.view.arranging import arrange
+from momlint.tools.view.clients import add_clients
+from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
+from momlint.tools.view.merging import merged
+from momlint.tools.view.parts import add_parts
+from momlint.tools.view.requirements import add_routed_requirements, records_of
+from momlint.tools.view.showing import mark_faults
+
+if TYPE_CHECKING:
+    from momlint.findings import Finding, Report
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.readers.inputs.opened import Opened
+
+#: The maximum number of topologies on one page.
+MAX_TOPOLOGIES = 30
+#: The time limit of each search, unless the options set one.
+_SECONDS = 60.0
+
+
+class SimulatedFailure(NamedTuple):
+    """A simulated failure: the index of a topology and the names of its failed links and brokers."""
+
+    topology: int
+    links: tuple[str, ...]
+    brokers: tuple[str, ...]
+
+
+class PageOptions(NamedTuple):
+    """The drawing options for all topologies of a page.
+
+    `supposed` is a failure to simulate. `most` limits the number of traced paths, as in `DrawOptions`. `part`
+    may name one part of a network, which then gets a diagram of its own.
+    """
+
+    supposed: SimulatedFailure | None = None
+    most: int | None = None
+    part: str | None = None
+
+    def sight(self, number: int, loaded: LoadedTopology) -> DrawOptions:
+        """Return the drawing options for a topology in the diagram with index `number`."""
+        supposed = self.supposed if self.supposed is not None and self.supposed.topology == number else None
+        return DrawOptions(_failure(loaded, supposed), self.most)
+
+
+class PageContent(NamedTuple):
+    """The content of a page.
+
+    `findings` holds the diagram index, or None, for each finding of the report. `networks` holds the topologies of each
+    diagram.
+    """
+
+    report: Report
+    pictures: list[Picture]
+    findings: list[int | None]
+    places: SourceLocations
+    networks: list[list[LoadedTopology]]
+    #: The findings that the report has merged into one of another diagram, each with the index of its own.
+    repeats: Sequence[tuple[int, Finding]] = ()
+    #: For each diagram, the name of its deployment in the verdict, or an empty string.
+    deployment_names: Sequence[str] = ()
+
+    @property
+    def topologies(self) -> list[LoadedTopology]:
+        """Return the first topology of each diagram. A diagram of a topology file has no other."""
+        return [parts[0] for parts in self.networks]
+
+
+@collector_paused()
+def gather(
+    files: Sequence[str],
+    options: Options,
+    given: Mapping[str, bytes] | None = None,
+    pairs: Collection[tuple[str, str]] = (),
+    looking: PageOptions = PageOptions(),  # noqa: B008 - it is a tuple
+    progress: Callable[[str], None] = lambda _: None,
+) -> PageContent:
+    """Check `files` and draw their topologies.
+
+    `given` overrides file contents on disk. `pairs` names broker pairs whose paths are always included.
+    """
+    contents = dict(given or {})
+    opened: list[Opened] = []
+    results: list[FileResult] = []
+    checked: list[tuple[Opened, FileResult]] = []
+    with caching():  # Grouping and opening need the same brokers.
+        for unit in units_of(files, options.workspace(contents)):
+            progress(f"reading {first_file(unit)}")
+            opened_unit, failures = open_unit(unit, options, contents)
+            if opened_unit is None:
+                results.append(FileResult(failure="\n".join(failures)))
+            else:
+                opened.append(opened_unit)
+                progress(f"checking {opened_unit.deployment.name if opened_unit.deployment else first_file(unit)}")
+                results.append(check_opened(opened_unit, options))
+                checked.append((opened_unit, results[-1]))
+    report = merge(results, options)
+
+    # Find the networks, and the one that each finding belongs to.
+    networks = [parts for opened_unit in without_included(opened) for parts in _networks(opened_unit, looking.part)]
+    deployed = _deployment_owners(checked, networks)
+    owners = [deployed.get(_identity(finding), _owner(finding, networks)) for finding in report.findings]
+    findings = [owner if owner is not None and owner < MAX_TOPOLOGIES else None for owner in owners]
+    repeats = [
+        (own, repeat)
+        for finding, owner in zip(report.findings, owners, strict=True)
+        for repeat in finding.repeats
+        if (own := deployed.get(_identity(repeat))) is not None and own != owner
+    ]
+    drawn = networks[:MAX_TOPOLOGIES]
+    content = PageContent(
+        report=report,
+        pictures=[],
+        findings=findings,
+        places=SourceLocations(opened),
+        networks=drawn,
+        repeats=repeats,
+        deployment_names=_deployment_names(checked, drawn, report),
+    )
+    for number in range(len(content.networks)):
+        progress(f"drawing topology {number + 1} of {len(content.networks)}")
+        content.pictures.append(_diagram(content, number, options, looking, wanted=pairs))
+    if len(networks) > MAX_TOPOLOGIES:
+        content.pictures[0].notes.append(
+            f"Showing {MAX_TOPOLOGIES} of {len(networks):,} topologies. Pass fewer files to see the others."
+        )
+    return content
+
+
+def redraw(gathered: PageContent, number: int, options: Options, looking: PageOptions) -> None:
+    """Redraw an unchanged topology with new drawing options."""
+    gathered.pictures[number] = _diagram(gathered, number, options, looking, before=gathered.pictures[number])
+
+
+def _networks(opened: Opened, part: str | None) -> Iterator[list[LoadedTopology]]:
+    """Yield the topologies of each diagram. A network is split if `part` names only one of its parts."""
+    topologies = [loaded.topology for loaded in opened.topologies if loaded.topology is not None]
+    part = part and current_part_name(part, [topology.name for topology in topologies])
+    is_split = any(topology.name == part and opened.network_name(topology) != part for topology in topologies)
+    for loaded in opened.topologies:
+        parts = [loaded] if is_split else opened.network_of(loaded)
+        if loaded.topology is not None and parts[0] is loaded:
+            yield parts
+
+
+def open_unit(unit: Unit, options: Options, given: Mapping[str, bytes]) -> tuple[Opened | None, list[str]]:
+    """Open a deployment or topology with `given` overriding the files on disk.
+
+    Return the unit, or None, and any read errors.
+    """
+    try:
+        return opening.open_unit(unit, options.workspace(given), complete), []
+    except OSError as error:
+        return None, [f"{first_file(unit)}: {reason(error)}"]
+
+
+def _identity(finding: Finding) -> Hashable:
+    return finding.code, finding.file, finding.span, finding.reason
+
+
+def _deployment_owners(
+    checked: Sequence[tuple[Opened, FileResult]], networks: Sequence[Sequence[LoadedTopology]]
+) -> dict[Hashable, int]:
+    """Map the `_identity` of each finding in a deployment to the index of its diagram.
+
+    The location is not enough, because several deployments can share a file. Routers and managed services have diagrams
+    of their own, so the brokers that the finding names decide within a deployment.
+    """
+    numbers = {id(loaded): number for number, parts in enumerate(networks) for loaded in parts}
+    owners: dict[Hashable, int] = {}
+    for unit, result in checked:
+        if unit.deployment is None:
+            continue
+        brokers: dict[int, set[str]] = defaultdict(set)
+        for loaded in unit.topologies:
+            if loaded.topology:
+                brokers[numbers[id(loaded)]].update(broker.id for broker in loaded.topology.brokers)
+        for finding in result.findings:
+            witness = finding.witness
+            named = {finding.data.get("broker"), *((witness.destination, *witness.walk) if witness else ())}
+            named.add(finding.data.get("cluster"))
+            fitting = [number for number, names in brokers.items() if len(brokers) == 1 or names & named]
+            if len(fitting) == 1 and not finding.is_hidden:
+                owners.setdefault(_identity(finding), fitting[0])
+    return owners
+
+
+def _deployment_names(
+    checked: Sequence[tuple[Opened, FileResult]], networks: Sequence[Sequence[LoadedTopology]], report: Report
+) -> list[str]:
+    """Return the name that the verdict gives to the deployment of each network, or an empty string."""
+    in_verdict = {deployment.name for deployment in report.verdict.deployments}
+    names = {}
+    for unit, result in checked:
+        for loaded in unit.topologies:
+            names[id(loaded)] = next((label for label in result.labels if label in in_verdict), "")
+    return [names[id(parts[0])] for parts in networks]
+
+
+def _owner(finding: Finding, networks: Sequence[Sequence[LoadedTopology]]) -> int | None:
+    """Return the index of a finding's diagram: the last one that starts before the finding in its file."""
+    owner = None
+    for number, parts in enumerate(networks):
+        documents = (entry for loaded in parts for entry in loaded.documents)
+        starts = [document.span.start for source, document in documents if source.file == finding.file]
+        if starts and (owner is None or min(starts) <= finding.span.start):
+            owner = number
+    return owner
+
+
+def _diagram(
+    content: PageContent,
+    number: int,
+    options: Options,
+    looking: PageOptions,
+    *,
+    wanted: Collection[tuple[str, str]] = (),
+    before: Picture | None = None,
+) -> Picture:
+    """Build the diagram of a network, mark its faults and lay it out."""
+    parts, report = content.networks[number], content.report
+    findings = [finding for finding, owner in zip(report.findings, content.findings, strict=True) if owner == number]
+    findings += (mask_finding(repeat, report.sources) for owner, repeat in content.repeats if owner == number)
+    pictures = [
+        _picture(
+            loaded,
+            findings=findings,
+            report=report,
+            seconds=options.timeout or _SECONDS,
+            wanted=wanted,
+            sight=looking.sight(number, loaded)._replace(before=before),
+            places=content.places,
+        )
+        for loaded in parts
+    ]
+    picture, opened = pictures[0], content.places.unit_of(parts[0])
+    topologies = [loaded.topology for loaded in parts if loaded.topology is not None]
+    if opened is not None and len(parts) > 1:
+        groups = {group.name for topology in topologies for group in topology.groups}
+        picture = merged(opened.network_name(topologies[0]), pictures, groups)
+    mark_faults(picture, findings)
+    if picture.brokers and opened is not None:
+        indices = count()
+        brokers = [{broker.id: next(indices) for broker in topology.brokers} for topology in topologies]
+        numbered = [*zip(parts, brokers, strict=True)]
+        add_clients(picture, opened, numbered, findings)
+        for loaded, own_brokers in numbered:
+            add_parts(picture, opened, loaded, own_brokers, findings)
+    arrange(picture)
+    return picture
+
+
+def _picture(
+    loaded: LoadedTopology,
+    findings: Sequence[Finding],
+    report: Report,
+    seconds: float,
+    wanted: Collection[tuple[str, str]],
+    sight: DrawOptions,
+    places: SourceLocations,
+) -> Picture:
+    """Draw the brokers, links and routes of one topology."""
+    topology, picture = loaded.topology, None
+    assert topology is not None
+    names = [analyser.name for analyser in analysers_of(loaded)]
+    records = records_of(loaded, report.verdict.requirements, places)
+    if loaded.content is not None:
+        from momlint.tools.view import content
+
+        picture = content.draw(loaded, records, seconds, places)
+    elif "relayed" in names:
+        from momlint.tools.view import bridged
+
+        picture = bridged.draw(loaded, findings, records, seconds, places, sight)
+    elif "routed" in names:
+        from momlint.tools.view import routed
+
+        witnesses = [finding.witness for finding in findings if finding.witness is not None]
+        pairs = {
+            (witness.source or witness.walk[0], witness.destination)
+            for witness in witnesses
+            if witness.destination is not None and (witness.source is not None or witness.walk)
+        }
+        picture = routed.draw(loaded, {*pairs, *wanted}, places, sight)
+        routed.accept_cuts(picture, findings, topology)
+        add_routed_requirements(picture, records)
+    elif "delivery" in names:
+        from momlint.tools.view import sites
+
+        picture = sites.draw(loaded, places)
+    return picture or Picture(topology.name, loaded.source.file, "none")
+
+
+def _failure(
+    loaded: LoadedTopology, supposed: SimulatedFailure | None
+) -> tuple[tuple[int, ...], tuple[int, ...]] | None:
+    """Return the indices of the failed links and brokers of a topology, or None if it has none."""
+    topology = loaded.topology
+    if supposed is None or topology is None:
+        return None
+    links = {link.id: number for number, link in enumerate(topology.links)}
+    brokers = {topology.names.shown(broker.id): number for number, broker in enumerate(topology.brokers)}
+    failed_links = tuple(sorted(links[name] for name in supposed.links if name in links))
+    failed_brokers = tuple(sorted(brokers[name] for name in supposed.brokers if name in brokers))
+    return (failed_links, failed_brokers) if failed_links or failed_brokers else None

@@ -1,0 +1,380 @@
+"""Render diagrams and findings as an HTML page or as SVG.
+
+All data is embedded as JSON or escaped by the template. Styles and scripts are inline, and the content security policy
+blocks everything else.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+from collections.abc import Sequence
+from dataclasses import fields, is_dataclass, replace
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+from momlint.base import resources
+from momlint.base.escaping import json_printable, printable
+from momlint.base.rendering import template
+from momlint.findings import Span
+from momlint.findings.masking import mask, mask_lines
+from momlint.findings.masking.variables import excerpt
+from momlint.report.requirements import worst_first
+from momlint.report.wording import verdict_lines
+from momlint.tools.view.showing import Index, faults_in, shown
+from momlint.version import __version__
+
+if TYPE_CHECKING:
+    from momlint.findings import Finding, Related, Report
+    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture, Sheet
+    from momlint.tools.view.gathering import PageContent
+
+#: The maximum number of characters shown of a source line.
+_LONGEST = 400
+#: The maximum numbers of affected topics and trace lines per finding.
+_MAX_NAMES, _MAX_TRACE = 50, 400
+#: The parts of the page's script, in execution order.
+_SCRIPTS = (
+    "base",
+    "selection",
+    "diagram",
+    "topics",
+    "panels",
+    "requirements",
+    "matrix",
+    "parts",
+    "clients",
+    "controls",
+)
+_SHEETS = ("view.css", "view.clients.css")
+
+
+def page(gathered: PageContent, title: str) -> str:
+    """Render a self-contained HTML page."""
+    has_clients = any(picture.clients for picture in gathered.pictures)
+    sheets = _SHEETS if has_clients else _SHEETS[:1]
+    styles = "".join(resources.read_text("templates", name) for name in sheets)
+    script = _script([name for name in _SCRIPTS if has_clients or name != "clients"])
+    return template("view.html.j2").render(
+        title=printable(title),
+        version=__version__,
+        styles=styles,
+        script=script,
+        style_hash=_hash(styles),
+        script_hash=_hash(script),
+        data=in_script(data_of(gathered, title)),
+    )
+
+
+def studio_page(data: dict[str, Any]) -> tuple[str, str]:
+    """Return the studio page and its content security policy, which allows requests to the studio server."""
+    styles = "\n".join(resources.read_text("templates", name) for name in (*_SHEETS, "studio.css"))
+    script = _script(_SCRIPTS) + resources.read_text("templates", "studio.js")
+    text = template("studio.html.j2").render(
+        title=printable(data["title"]), version=__version__, styles=styles, script=script, data=in_script(data)
+    )
+    policy = (
+        f"default-src 'none'; style-src '{_hash(styles)}'; script-src '{_hash(script)}'; connect-src 'self'; "
+        "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+    )
+    return text, policy
+
+
+def _script(names: Sequence[str]) -> str:
+    """Join the parts of the page's script into one scope."""
+    parts = "\n".join(resources.read_text("templates", f"view.{name}.js") for name in names)
+    return f'"use strict";\n(() => {{\n{parts}}})();\n'
+
+
+def svg(picture: Picture, state: int = 0, way: DrawnPath | None = None) -> str:
+    """Render one scenario and one message path as SVG. The image follows the viewer's light or dark theme."""
+    failed = picture.states[state] if picture.states else None
+    sheet = picture if picture.first_expansion is None else picture.expansions[picture.first_expansion]
+    end = -1 if way and way.refused else None  # The message does not complete a refused last hop.
+    faulty_links, faulty_brokers = faults_in(picture, state)
+    return template("view.svg.j2").render(
+        picture=_printable(_masked(picture)),
+        sheet=sheet,
+        failed_links=set(failed.links) if failed else set(),
+        idle_links=set(failed.idle) if failed else set(),
+        active_links=set(failed.active) if failed else set(),
+        failed_parts={
+            number
+            for number, part in enumerate(picture.parts)
+            if failed and part.shape == "member" and part.id in failed.members
+        },
+        failed_brokers=set(failed.brokers) if failed else set(),
+        faulty_links=faulty_links,
+        faulty_brokers=faulty_brokers,
+        on_way=set(way.stops[:end]) if way else set(),
+        cables=set(way.cables[:end]) if way else set(),
+        says=printable(mask(way.says)) if way else "",
+        state=_printable(failed),
+    )
+
+
+def _printable(value: Any) -> Any:
+    """Escape the control characters and CI commands in every string of a picture."""
+    if isinstance(value, str):
+        return printable(value)
+    if isinstance(value, list):
+        return [_printable(item) for item in value]
+    if isinstance(value, tuple) and hasattr(value, "_make"):
+        return value._make(map(_printable, value))
+    if isinstance(value, tuple):
+        return tuple(map(_printable, value))
+    if is_dataclass(value) and not isinstance(value, type):
+        return replace(
+            value, **{field.name: _printable(getattr(value, field.name)) for field in fields(value) if field.init}
+        )
+    return value
+
+
+def in_script(value: object) -> str:
+    """Serialise `value` as JSON that is safe inside an HTML script element."""
+    text = json.dumps(value, separators=(",", ":"), ensure_ascii=True, allow_nan=False)
+    return json_printable(text).replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
+
+
+def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
+    """Build the data that the page's script displays."""
+    pictures = [_masked(picture) for picture in gathered.pictures]
+    indices = [Index(picture) for picture in pictures]
+    findings = [
+        _finding(finding, owner, pictures, indices)
+        for finding, owner in zip(gathered.report.findings, gathered.findings, strict=True)
+    ]
+    topologies = [_topology(picture, name) for picture, name in zip(pictures, gathered.deployment_names, strict=True)]
+    _add_coverage(topologies, gathered)
+    spots = gathered.places.spots
+    units = map(gathered.places.unit_of, gathered.topologies)
+    return {
+        "title": title,
+        "version": __version__,
+        "summary": {key: getattr(gathered.report.summary, key) for key in ("errors", "warnings", "notes", "undecided")},
+        "verdict": verdict_lines(gathered.report),
+        "deployments": _deployments(gathered.report),
+        "status": gathered.report.verdict.status.value,
+        "hasEnvironments": all(unit is not None and unit.deployment is not None for unit in units),
+        "failures": gathered.report.failures,
+        "requirements": _requirements(gathered),
+        "findings": findings,
+        "places": spots,
+        "lines": _lines(gathered.report, spots),
+        "estates": topologies,
+    }
+
+
+def _deployments(report: Report) -> list[tuple[str, str]]:
+    """Return the name and result of each deployment that has a line in the verdict."""
+    deployments = report.verdict.deployments
+    if len(deployments) < 2:
+        return []
+    return [(printable(mask(entry.name)), printable(mask(entry.result))) for entry in deployments]
+
+
+def _masked(picture: Picture) -> Picture:
+    """Return a copy of `picture` without secrets in its names and addresses."""
+    clean = cache(mask)
+    return replace(
+        picture,
+        brokers=[broker._replace(id=clean(broker.id), about=clean(broker.about)) for broker in picture.brokers],
+        links=[link._replace(id=clean(link.id), about=clean(link.about)) for link in picture.links],
+        topics=[topic._replace(name=clean(topic.name)) for topic in picture.topics],
+        pairs=[replace(pair, label=clean(pair.label)) if pair.label else pair for pair in picture.pairs],
+        routes=[replace(route, label=clean(route.label)) for route in picture.routes],
+        states=[_masked_state(state) for state in picture.states],
+        ways=[path._replace(says=clean(path.says)) for path in picture.ways],
+    )
+
+
+def _masked_state(state: DrawnScenario) -> DrawnScenario:
+    lost = state.lost and tuple((tail, head, mask(name)) for tail, head, name in state.lost)
+    members, failed = (tuple(map(mask, names)) for names in (state.members, state.failed))
+    return state._replace(name=mask(state.name), lost=lost, members=members, failed=failed)
+
+
+def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
+    """List the requirements of the verdict, worst first, each with its findings and its routes in a diagram."""
+    drawn = {
+        id(requirement.record): (number, requirement)
+        for number, picture in enumerate(gathered.pictures)
+        for requirement in picture.requirements
+    }
+    findings = {
+        (finding.code, finding.file, finding.span.start.line): number
+        for number, finding in enumerate(gathered.report.findings)
+    }
+    entries = []
+    for record in worst_first(gathered.report.verdict.requirements):
+        entry: dict[str, Any] = {
+            "topic": mask(record.topic),
+            "file": record.file,
+            "line": record.line,
+            "state": record.state.value,
+            "reason": mask(record.reason),
+            "findings": [findings[evidence[:3]] for evidence in record.findings if evidence[:3] in findings],
+        }
+        if id(record) in drawn:
+            number, requirement = drawn[id(record)]
+            entry |= {"estate": number, "routes": requirement.routes, "omitted": requirement.omitted}
+            entry |= {"usual": requirement.usual, "others": requirement.others}
+        entries.append(entry)
+    return entries
+
+
+def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
+    """Convert a diagram to the JSON data that the page's script reads."""
+    label = picture.name
+    if deployment_name and picture.name not in deployment_name:
+        label += f" ({mask(deployment_name)})"
+    return {
+        "name": picture.name,
+        "label": label,
+        "file": picture.file,
+        "kind": picture.kind,
+        "noun": picture.noun._asdict(),
+        **_sheet(picture),
+        "expansions": [*map(_sheet, picture.expansions)],
+        "firstExpansion": picture.first_expansion,
+        "parts": [part._asdict() | {"zone": part.zone and part.zone.caption} for part in picture.parts],
+        "partLinks": [link._asdict() for link in picture.part_links],
+        "conditions": picture.conditions,
+        "flows": picture.flows._asdict() if picture.flows else None,
+        "needed": picture.needed,
+        "notes": picture.notes,
+        "brokers": [broker._asdict() for broker in picture.brokers],
+        "links": [link._asdict() for link in picture.links],
+        "topics": [topic._asdict() for topic in picture.topics],
+        "states": [_state(state) for state in picture.states],
+        # Lists are smaller than objects, and there are many paths.
+        "ways": [list(path) for path in picture.ways],
+        "pairs": [*map(_pair, picture.pairs)],
+        "routes": [[*_pair(route), route.ends] for route in picture.routes],
+        "covered": [number for number, pair in enumerate(picture.pairs) if pair.is_covered],
+        **({"clients": [client._asdict() for client in picture.clients]} if picture.clients else {}),
+    }
+
+
+def _pair(pair: Pair) -> list[object]:
+    others = [[state, *_delivery(delivery)] for state, delivery in pair.others.items()]
+    return [pair.tail, pair.head, pair.label, pair.topics, _delivery(pair.usual), others]
+
+
+def _sheet(sheet: Sheet) -> dict[str, Any]:
+    data = {
+        "width": sheet.width,
+        "height": sheet.height,
+        "boxes": [box._asdict() for box in sheet.boxes],
+        "connectors": [connector._asdict() for connector in sheet.connectors],
+        "expanded": sheet.expanded,
+        "frames": sheet.frames,
+        "partBoxes": [box._asdict() for box in sheet.part_boxes],
+        "partConnectors": [connector._asdict() for connector in sheet.part_connectors],
+        "zones": [zone._asdict() for zone in sheet.zones],
+        "sites": [site._asdict() for site in sheet.sites],
+        "headings": sheet.headings,
+        "legend": sheet.legend,
+    }
+    if not sheet.client_boxes:
+        return data
+    connectors = [shape._asdict() | {"connector": shape.connector._asdict()} for shape in sheet.client_connectors]
+    return data | {"clientBoxes": [box._asdict() for box in sheet.client_boxes], "clientConnectors": connectors}
+
+
+def _state(state: DrawnScenario) -> dict[str, Any]:
+    """Serialise a scenario without its unset fields, to keep the page small."""
+    defaults = state._field_defaults
+    return {key: value for key, value in state._asdict().items() if key not in defaults or value != defaults[key]}
+
+
+def _add_coverage(topologies: Sequence[dict[str, Any]], gathered: PageContent) -> None:
+    """Add the results of `check --coverage` to the page data of each topology."""
+    by_topology = {
+        (section.data["file"], section.data["estate"]): section.data
+        for section in gathered.report.sections
+        if section.data is not None
+    }
+    for topology in topologies:
+        coverage = by_topology.get((topology["file"], topology["name"]))
+        if coverage is not None:
+            topology["coverage"] = {
+                "files": [
+                    [
+                        counts["file"],
+                        *([counts[kind]["covered"], counts[kind]["all"]] for kind in ("rows", "links", "colours")),
+                    ]
+                    for counts in coverage["files"]
+                ],
+                "idle": [
+                    [line["name"], gathered.places.at(line["file"], line["span"]["start"]["line"])]
+                    for line in coverage["uncovered"]
+                ],
+            }
+
+
+def _delivery(delivery: PairDelivery) -> list[object]:
+    return [delivery.status, list(delivery.ways), *([list(delivery.late)] if delivery.late else [])]
+
+
+def _finding(
+    finding: Finding, owner: int | None, pictures: Sequence[Picture], indices: Sequence[Index]
+) -> dict[str, Any]:
+    """Convert a finding to JSON data for the page. `owner` is the index of its diagram in `pictures`, or None."""
+    witness, affected, span = finding.witness, finding.affected, finding.span
+    steps = {(step.file, step.span) for step in finding.steps}
+    data: dict[str, Any] = {
+        "code": finding.code,
+        "rule": finding.rule_name,
+        "severity": str(finding.severity),
+        "file": finding.file,
+        "line": span.start.line,
+        "column": span.start.column,
+        "endLine": span.end.line,
+        "endColumn": span.end.column,
+        "message": finding.message,
+        "help": finding.help,
+        "url": finding.url,
+        "label": finding.label,
+        "topics": list(affected.topics[:_MAX_NAMES]) if affected is not None else [],
+        "topicCount": len(affected.topics) if affected is not None else 0,
+        "pairs": affected.pairs if affected is not None else 0,
+        "related": [
+            {"file": location.file, "line": location.span.start.line, "message": location.message}
+            for location in (
+                *finding.steps,
+                *(related for related in finding.related if (related.file, related.span) not in steps),
+            )
+        ],
+        "trace": list(witness.trace[:_MAX_TRACE]) if witness is not None else [],
+        "estate": owner,
+    }
+    if owner is not None and pictures[owner].brokers:
+        data["show"] = shown(finding, pictures[owner], indices[owner])._asdict()
+    return data
+
+
+def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[int, str]]:
+    """Return the lines of brokers, links and findings, by file and number. Other lines could hold secrets."""
+    wanted: dict[str, dict[int, list[Span]]] = {}
+    for finding in report.findings:
+        cited: list[Finding | Related] = [finding, *finding.steps, *finding.related]
+        for location in cited:
+            wanted.setdefault(location.file, {}).setdefault(location.span.start.line, []).append(location.span)
+    for file, line in spots:
+        wanted.setdefault(file, {}).setdefault(line, [])
+    by_file: dict[str, dict[int, str]] = {}
+    for file in sorted(wanted):
+        text = mask_lines(report.sources.get(file, ()))
+        by_file[file] = {
+            line: excerpt(text, line, spans)[:_LONGEST]
+            for line, spans in sorted(wanted[file].items())
+            if 0 < line <= len(text)
+        }
+    return by_file
+
+
+def _hash(text: str) -> str:
+    """Hash an inline script or style sheet for a content security policy."""
+    return "sha256-" + base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()

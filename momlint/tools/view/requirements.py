@@ -1,0 +1,217 @@
+"""Relate the routes in a diagram to the requirements of the verdict, and summarise each one in each scenario.
+
+A *route* leads from one publisher to one subscriber of a requirement. A *record* is the requirement's entry in the
+verdict. A *scenario* is an index into `Picture.states`, and scenario 0 is normal operation.
+
+A route is drawn as delivering or as violated only if the verdict agrees. Otherwise its status is ``open``.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.base.phrasing import counted, joined
+from momlint.findings.verdict import RequirementState, State
+from momlint.tools.view.form import DrawnRequirement, Pair, PairDelivery, Picture, RequirementSummary, Result, Status
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.tools.view.form import SourceLocations
+
+#: A page shows at most this many routes of one requirement, and this many in total.
+MAX_ROUTES, MAX_ALL_ROUTES = 200, 2_000
+#: The statuses from the worst to the best, each as the predicate of one route and of several.
+_PREDICATES: Final[dict[Status, tuple[str, str]]] = {
+    "leaks": ("forbidden route carries messages", "forbidden routes carry messages"),
+    "lost": ("route does not deliver", "routes do not deliver"),
+    "late": ("route exceeds its budget", "routes exceed their budget"),
+    "open": ("route is not proved", "routes are not proved"),
+    "ok": ("route delivers", "routes deliver"),
+    "blocked": ("forbidden route carries nothing", "forbidden routes carry nothing"),
+    "exempt": ("route is exempt", "routes are exempt"),
+}
+VIOLATIONS: Final = frozenset[Status]({"leaks", "lost", "late"})
+_RANKS: Final = {status: rank for rank, status in enumerate(_PREDICATES)}
+_RANKS.update({"moved": _RANKS["ok"], "cut": _RANKS["lost"]})
+
+
+class Traced(NamedTuple):
+    """The drawn `routes` of a requirement, and the number of all its routes with each status, by scenario."""
+
+    record: RequirementState
+    routes: Sequence[Pair]
+    counts: Mapping[int, Counter[Status]]
+
+
+def records_of(
+    loaded: LoadedTopology, requirements: Iterable[RequirementState], places: SourceLocations
+) -> dict[str, RequirementState]:
+    """Return the entries of the verdict that belong to a topology, by their key."""
+    assert loaded.topology is not None
+    by_place = {(record.topic, record.file, record.line): record for record in requirements}
+    if not by_place:
+        return {}
+    records = {}
+    for topic in loaded.topology.topics:
+        file, start = places.position(loaded, topic.place.key)
+        if (record := by_place.get((topic.name, file, start.line))) is not None:
+            records[topic.name] = record
+    return records
+
+
+def add_requirements(picture: Picture, requirements: Iterable[Traced]) -> None:
+    """Add requirements and their routes to a diagram that has all its pairs, and sum up each scenario."""
+    for record, routes, counts in requirements:
+        first = len(picture.pairs) + len(picture.routes)
+        picture.routes += routes
+        is_located = _is_located(picture, counts)
+        agreed = {scenario: _agreeing(record, picture, scenario, is_located=is_located) for scenario in counts}
+        for route in routes:
+            deliveries = {scenario: route.others.get(scenario, route.usual) for scenario in counts}
+            shown = {scenario: _restated(delivery, agreed[scenario]) for scenario, delivery in deliveries.items()}
+            route.usual = shown.get(0, route.usual)
+            route.others = {scenario: delivery for scenario, delivery in shown.items() if delivery != route.usual}
+        summaries = {}
+        for scenario, scenario_counts in counts.items():
+            restated = _restated_counts(scenario_counts, agreed[scenario])
+            picture.route_counts.setdefault(scenario, Counter()).update(restated)
+            summaries[scenario] = _summary(restated, _worst(dict(enumerate(routes, first)), scenario))
+        usual = summaries.get(0, RequirementSummary("open", "The routes are too many to trace."))
+        others = {scenario: summary for scenario, summary in summaries.items() if summary != usual}
+        omitted = counts[0].total() - len(routes) if 0 in counts else 0
+        numbers = tuple(range(first, first + len(routes)))
+        picture.requirements.append(DrawnRequirement(record, numbers, usual, others, omitted))
+    describe_scenarios(picture)
+
+
+def describe_scenarios(picture: Picture) -> None:
+    """Sum up the routes of each scenario that the verdict covers."""
+    for scenario, total in picture.route_counts.items():
+        if not _is_simulated(picture, scenario):
+            picture.states[scenario] = picture.states[scenario]._replace(says=f"Requirements: {_words(total)}.")
+
+
+def add_routed_requirements(picture: Picture, records: Mapping[str, RequirementState]) -> None:
+    """Add the requirements of a routed topology, whose routes are the pairs that need a topic."""
+    routes: dict[int, dict[int, Pair]] = defaultdict(dict)
+    for number, pair in enumerate(picture.pairs):
+        for topic_number in pair.topics:
+            routes[topic_number][number] = pair
+    room = MAX_ALL_ROUTES
+    for number, topic in enumerate(picture.topics):
+        topic_routes, record = routes[number], records.get(topic.name)
+        if record is None or not topic_routes or len(topic_routes) > min(room, MAX_ROUTES):
+            continue
+        room -= len(topic_routes)
+        scenarios = sorted({0, *(scenario for pair in topic_routes.values() for scenario in pair.others)})
+        counts = {
+            scenario: Counter(_routed_status(picture, pair, scenario, number) for pair in topic_routes.values())
+            for scenario in scenarios
+        }
+        is_located = _is_located(picture, counts)
+        summaries = {}
+        for scenario in scenarios:
+            agreed = _agreeing(record, picture, scenario, is_located=is_located)
+            ranks = {
+                index: _RANKS[_routed_status(picture, pair, scenario, number)] for index, pair in topic_routes.items()
+            }
+            summaries[scenario] = _summary(
+                _restated_counts(counts[scenario], agreed), min(ranks, key=ranks.__getitem__)
+            )
+        others = {scenario: summary for scenario, summary in summaries.items() if summary != summaries[0]}
+        omitted = max(0, record.routes - len(topic_routes))
+        picture.requirements.append(DrawnRequirement(record, tuple(topic_routes), summaries[0], others, omitted))
+
+
+def _routed_status(picture: Picture, pair: Pair, scenario: int, topic: int | None = None) -> Status:
+    """Return the status of a route, for one topic or for the tightest of their budgets.
+
+    An end without a working broker exempts it. So does an accepted cut, unless ``takeover`` has moved an end.
+    """
+    delivery, shown = pair.others.get(scenario, pair.usual), picture.states[scenario]
+    if delivery.status == "late":
+        return "late" if topic is None or topic in delivery.late else "ok"
+    if delivery.status != "cut":
+        return "lost" if delivery.status == "lost" else "ok"
+    is_down = not picture.ways[delivery.ways[0]].stops
+    has_moved = pair.tail in shown.brokers or pair.head in shown.brokers
+    is_accepted = shown.accepts_cuts and pair.usual.status != "cut" and not has_moved
+    return "exempt" if is_down or is_accepted else "lost"
+
+
+def violated_pairs(picture: Picture, scenario: int) -> Iterator[tuple[Pair, PairDelivery]]:
+    """Yield the required routes of a routed topology that do not hold in a traced scenario."""
+    if picture.states[scenario].is_open:
+        return
+    for pair in picture.pairs:
+        delivery = pair.others.get(scenario, pair.usual)
+        if delivery.status in ("ok", "moved") or (picture.needed and not pair.topics):
+            continue
+        if _routed_status(picture, pair, scenario) in VIOLATIONS:
+            yield pair, delivery
+
+
+def _is_simulated(picture: Picture, scenario: int) -> bool:
+    """Return whether a scenario is only simulated, so that the verdict does not cover it."""
+    return scenario > 0 and picture.states[scenario].kind == "supposed"
+
+
+def _is_located(picture: Picture, counts: Mapping[int, Counter[Status]]) -> bool:
+    """Return whether a route is violated in a scenario that the verdict covers."""
+    return any(
+        not VIOLATIONS.isdisjoint(statuses)
+        for scenario, statuses in counts.items()
+        if not _is_simulated(picture, scenario)
+    )
+
+
+def _agreeing(record: RequirementState, picture: Picture, scenario: int, *, is_located: bool) -> frozenset[Status]:
+    """Return the statuses that the verdict supports. A requirement can fail although no drawn route does."""
+    is_simulated = _is_simulated(picture, scenario)
+    supported: set[Status] = {"exempt"}
+    # A scenario that cuts a route only puts its requirement in doubt, because the user may accept the cut.
+    is_cut = record.state is State.DOUBTED and picture.kind == "routed" and is_located
+    fails = record.state is State.FAILS or is_cut
+    if fails or is_simulated:
+        supported |= VIOLATIONS
+    if record.state is State.HOLDS or (fails and is_located):
+        supported |= {"ok", "moved", "blocked"}
+    return frozenset(supported)
+
+
+def _restated(delivery: PairDelivery, agreed: frozenset[Status]) -> PairDelivery:
+    """Return `delivery`, with the status ``open`` unless the verdict supports its own status."""
+    return delivery if delivery.status in agreed else delivery._replace(status="open")
+
+
+def _restated_counts(counts: Counter[Status], agreed: frozenset[Status]) -> Counter[Status]:
+    """Count the statuses that the verdict does not support as ``open``."""
+    restated: Counter[Status] = Counter()
+    for status, count in counts.items():
+        restated[status if status in agreed else "open"] += count
+    return restated
+
+
+def _worst(routes: Mapping[int, Pair], scenario: int) -> int:
+    """Return the index of the route with the worst status in a scenario, or -1 if there are no routes."""
+    return min(
+        routes, key=lambda number: _RANKS[routes[number].others.get(scenario, routes[number].usual).status], default=-1
+    )
+
+
+def _summary(counts: Counter[Status], example: int) -> RequirementSummary:
+    result: Result = "holds"
+    if not VIOLATIONS.isdisjoint(counts):
+        result = "fails"
+    elif "open" in counts or not counts:
+        result = "open"
+    elif {*counts} == {"exempt"}:
+        result = "exempt"
+    return RequirementSummary(result, f"{_words(counts)}.", example)
+
+
+def _words(counts: Counter[Status]) -> str:
+    parts = [counted(counts[status], *words) for status, words in _PREDICATES.items() if counts[status]]
+    return joined(parts) or "No route was checked"

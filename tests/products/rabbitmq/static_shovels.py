@@ -1,7 +1,0 @@
-"""Static shovels that form a loop."""
-
-from tests.products.rabbitmq.scenarios import (
-    STATIC,
-)
-
-LOOPING = STATIC.replace('<<>>}, {routing_key, <<"static">>}', '<<"amq.topic">>}')

@@ -1,0 +1,55 @@
+"""Computes momlint's predictions for generated RabbitMQ clusters."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.search.classes import Classes
+from momlint.analysers.bridged.search.graph import compute_outcome
+from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.model.network.export import topology_lines
+from tests.readers.products.loading import join_brokers, load_files, read_files
+from tests.readers.products.rabbitmq.model import Clusters
+
+#: These findings are expected in random clusters and do not change the links.
+OF_ONE = {"MOM805", "MOM811", "MOM816", "MOM818"}
+
+
+class Judged:
+    """The topology that momlint builds from definitions files."""
+
+    def __init__(self, files: dict[str, str]) -> None:
+        named = {f"{name}.json": text.encode() for name, text in files.items()}
+        loaded = load_files(named, "rabbitmq")
+        assert {problem.code for problem in loaded.problems} <= OF_ONE, loaded.problems
+        assert loaded.topology is not None
+        self.relay = relay_of(loaded.topology)
+        self.classes = Classes(self.relay)
+        self.by_origin = [list(self.classes.of(origin)) for origin in range(len(self.relay.names))]
+        self.imported = "".join(topology_lines(join_brokers(read_files(named, "rabbitmq")), "amqp", yaml_name))
+
+    def copies(self, publisher: str, topic: str) -> Counter[tuple[str, str]] | None:
+        """Return the number of copies by broker and topic, or None for a loop."""
+        language, sets = self.relay.language, self.classes.sets
+        tokens = language.tokens(topic)
+        (scenario,) = [
+            candidate
+            for candidate in self.by_origin[self.relay.names.index(publisher)]
+            if all(sets.matches(inside, tokens) for inside in candidate.topics.inside)
+            and not any(sets.matches(outside, tokens) for outside in candidate.topics.outside)
+        ]
+        result = compute_outcome(self.relay, scenario)
+        assert not result.growth
+        if result.cycles:
+            return None
+        found: Counter[tuple[str, str]] = Counter()
+        for (broker, called), count in result.arrivals.items():
+            found[self.relay.names[broker], language.text((*called.add, *tokens[called.cut :]))] += count
+        return found
+
+
+def name_of(clusters: Clusters, broker: str) -> str:
+    """Return momlint's name for a broker."""
+    file = clusters.brokers[broker].file
+    return f"{file}/{broker}" if file == "c" else file

@@ -1,0 +1,53 @@
+"""Provide one shared Spark session. Tests that need it are skipped if pyspark, pandas or Java is missing."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import pytest
+
+from momlint.base.errors import UsageError
+from momlint.run.workers import ShardLimits
+from momlint.run.workers.session import check_requirements
+from tests.support.paths import CHECKOUT
+
+if TYPE_CHECKING:
+    from momlint.run.workers.spark import OnSpark
+
+
+ROOT = str(CHECKOUT)
+
+
+@pytest.fixture(scope="session")
+def needs_spark() -> None:
+    try:
+        check_requirements()
+    except UsageError as reason:
+        if os.environ.get("MOMLINT_TEST_SPARK") == "1":
+            pytest.fail(f"{reason}; without MOMLINT_TEST_SPARK=1 these tests are skipped")
+        pytest.skip(str(reason))
+
+
+@pytest.fixture(scope="session")
+def spark_notes() -> list[str]:
+    """Return the notes of the shared session."""
+    return []
+
+
+@pytest.fixture(scope="session")
+def spark(needs_spark: None, spark_notes: list[str]) -> Iterator[OnSpark]:
+    from momlint.run.workers.spark import OnSpark
+
+    # Spark workers import the test modules by name.
+    before = os.environ.get("PYTHONPATH")
+    os.environ["PYTHONPATH"] = ROOT
+    try:
+        with OnSpark("local[2]", ShardLimits(memory=4 << 30), note=spark_notes.append) as runner:
+            yield runner
+    finally:
+        if before is None:
+            del os.environ["PYTHONPATH"]
+        else:
+            os.environ["PYTHONPATH"] = before

@@ -1,0 +1,241 @@
+"""The searches for combined failures and for exceeded budgets give the serial report on workers, also at their limits.
+
+A brute force over all failure sets gives the state of each topic independently.
+"""
+
+import pickle
+from collections import Counter
+from importlib import import_module
+from pathlib import Path
+from random import Random
+
+import numpy as np
+import pytest
+import yaml
+
+from momlint.analysers.routed import analyser
+from momlint.analysers.routed.budgets.longest import Choices
+from momlint.analysers.routed.graph import cutsets, stubs
+from momlint.analysers.routed.graph.witnesses import GraphWitnesses
+from momlint.analysers.routed.recovery import implied
+from momlint.analysers.routed.smt import witnessed
+from momlint.base import clock
+from momlint.lint import Options, merge
+from momlint.run.workers import Processes, ShardLimits
+from momlint.run.workers.files import CheckLargeFile
+from tests.analysers.routed.budgets.estates import random_estate
+from tests.analysers.routed.budgets.walker import disconnected_topics, random_topology, set_budgets
+from tests.run.workers.reports import rendered
+from tests.support.budget import ALL, examples
+from tests.support.checking import check_files, lint_files
+
+pa = pytest.importorskip("pyarrow")
+columns = pytest.importorskip("momlint.run.workers.columns")
+
+pytestmark = pytest.mark.usefixtures("empty_folder")
+
+#: All 2,000 inputs take about ten minutes, so a plain run checks a hundredth of them.
+SEEDS = 2000 if ALL else 20
+BUDGET_RULES = {"MOM601": "latency", "MOM602": "hops", "MOM604": None}
+
+
+class Copying:
+    """A runner in this process that copies jobs and results as Spark does. Unit 0 of the job `failing` times out."""
+
+    is_remote = False
+
+    def __init__(self, workers, failing=None):
+        self.workers = workers
+        self.units = Counter()
+        self._failing = failing
+
+    def run(self, work, seconds):
+        copied = pickle.loads(pickle.dumps(work))
+        if work.common is not None:
+            copied.bind(pickle.loads(pickle.dumps(work.common.value)))
+        name = type(work).__name__
+        self.units[name] += work.units
+        rows = [(unit, copied.run(unit)) for unit in range(work.units)]
+        if name == self._failing:
+            rows[0] = 0, copied.undecided(0, ShardLimits().deadline_passed())
+        table = pa.Table.from_batches([columns.batch(work.result_type, rows)])
+        return (result for _, result in columns.rows(work.result_type, table))
+
+
+def sharded(runner, options):
+    return merge([CheckLargeFile("t.yaml", options, least=0.0, helper=runner).run(0)], options)
+
+
+def states(report):
+    return {entry.topic: entry.state for entry in report.verdict.requirements}
+
+
+def write(topology):
+    Path("t.yaml").write_text(yaml.safe_dump(topology, sort_keys=False))
+
+
+def add_redundancy(topology, rng):
+    """Add links, so that some routes survive every pair of failures, and perhaps tolerate more."""
+    core = [name for name in topology["brokers"] if name.startswith("b")]
+    for number in range(rng.choice([0, 2, 4])):
+        link = {"id": f"r{number}", "between": rng.sample(core, 2), "cost": rng.choice([1, 2]), "latency_ms": 1}
+        topology["links"].append(link)
+    if len(topology["links"]) < 13 and rng.random() < 0.5:
+        topology["failures"]["tolerate"] = rng.choice([{"links": 3}, {"brokers": 2}, {"links": 1, "brokers": 1}])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(SEEDS))
+def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
+    rng = Random(seed)
+    topology = random_estate(rng)
+    add_redundancy(topology, rng)
+    exceeded = set_budgets(topology, rng)
+    for name in "vw":  # The larger topics seldom survive every single failure.
+        source, dest = rng.sample([*topology["brokers"]], 2)
+        topology["topics"][name] = {"publishers": [source], "subscribers": [dest]}
+    disconnected = disconnected_topics(topology)
+    write(topology)
+    monkeypatch.setattr(analyser, "MANY_BROKERS", 0)
+    if rng.random() < 0.6:  # Let z3 check witnesses, as it does for a large topology.
+        monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
+        monkeypatch.setattr(witnessed, "SEARCH_UP_TO", 0)
+    has_limits = rng.random() < 0.5
+    if has_limits:
+        monkeypatch.setattr(cutsets, "MAX_WORK", int(2 ** rng.uniform(6, 13)))
+        monkeypatch.setattr(stubs, "MAX_FAILURES", rng.randint(1, 100))
+        monkeypatch.setattr(implied, "MAX_IMPLIED", rng.choice([10, 40, 20_000]))
+    options = Options(engine=rng.choice(["auto", "auto", "graph", "graph", "smt"]))
+
+    report = lint_files(["t.yaml"], options)
+    forms = ("text", "json", "gitlab")  # The last has the fingerprints.
+    assert rendered(sharded(Copying(rng.randint(2, 4)), options), forms) == rendered(report, forms)
+
+    assert "MOM902" not in {finding.code for finding in report.findings}
+    results = report.proof.requirements
+    undecided = {result.topic for result in results if result.undecided}
+    assert has_limits or not undecided
+    found = {result.topic for result in results if "MOM502" in result.violated}
+    assert disconnected - undecided <= found <= disconnected
+    found = set()
+    for finding in report.findings:
+        if finding.code in BUDGET_RULES:
+            found.add((finding.data["topic"], BUDGET_RULES[finding.code] or finding.data["measure"]))
+    assert {budget for budget in exceeded if budget[0] not in undecided} <= found <= exceeded
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(examples(60)))
+def test_workers_follow_static_routes_and_recovery_tables(run, monkeypatch, seed):
+    rng = Random(seed)
+    topology = random_topology(rng)
+    is_planned = seed % 3 == 0
+    if is_planned:
+        topology["routing"], topology["failures"]["tolerate"] = {}, {"links": 1}
+    set_budgets(topology, rng)
+    write(topology)
+    if is_planned:
+        run("plan", "t.yaml", "--in-place")
+    if seed % 2:
+        monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
+    runner = Copying(3)
+    assert rendered(sharded(runner, Options())) == rendered(lint_files(["t.yaml"], Options()))
+    assert runner.units["PathParts"] or runner.units["SolveBudgetParts"]
+
+
+def torus(side, tolerate, topics):
+    """Write a grid of brokers such as b1-2 whose opposite edges are linked."""
+    places = [(row, column) for row in range(side) for column in range(side)]
+    links = []
+    for row, column in places:
+        for other in (f"b{(row + 1) % side}-{column}", f"b{row}-{(column + 1) % side}"):
+            links.append({"between": [f"b{row}-{column}", other], "latency_ms": 1 + len(links) % 3})
+    brokers = [*(f"b{row}-{column}" for row, column in places), "edge"]
+    links += [{"between": ["edge", uplink], "latency_ms": 1} for uplink in ("b0-0", "b0-1")]
+    write({"momlint": 1, "brokers": brokers, "links": links, "topics": topics, "failures": {"tolerate": tolerate}})
+
+
+NEAR = {"publishers": ["b1-1"], "subscribers": ["b1-2"]}
+FAR = {"publishers": ["b0-0"], "subscribers": ["b2-2", "b2-3", "b3-2"]}
+BUDGETS = {"near": NEAR | {"max_latency_ms": 50}, "far": FAR | {"max_latency_ms": 50}, "plain": NEAR}
+
+
+def test_a_large_search_for_combined_failures_leaves_only_its_topic_undecided(monkeypatch):
+    wide = {"publishers": ["b0-0"], "subscribers": ["b*"]}
+    topics = {"wide": wide, "near": NEAR, "weak": {"publishers": ["edge"], "subscribers": ["b0-0"]}}
+    monkeypatch.setattr(cutsets, "MAX_WORK", 5_000)
+    options = Options(engine="graph")
+    torus(6, {"links": 2, "brokers": 1}, topics)
+    report = lint_files(["t.yaml"], options)
+    assert states(report) == {"wide": "undecided", "near": "holds", "weak": "fails"}
+    (finding,) = [finding for finding in report.findings if finding.code == "MOM901"]
+    assert "the routes of `wide` tolerate" in finding.message
+    assert rendered(sharded(Copying(2), options)) == rendered(report)
+
+    # Both pieces of advice decide the topic.
+    assert "`--engine smt`" in finding.message
+    assert states(lint_files(["t.yaml"], Options(engine="smt")))["wide"] == "holds"
+    assert finding.help.startswith("tolerate fewer failures")
+    torus(6, {"links": 2}, topics)
+    assert states(lint_files(["t.yaml"], options))["wide"] == "holds"
+
+
+@pytest.mark.parametrize("job", ["HealParts", "PathParts"])
+def test_a_lost_part_leaves_only_its_budgets_undecided(job):
+    torus(4, {"links": 1}, BUDGETS)
+    report = sharded(Copying(4, failing=job), Options(engine="graph"))
+    assert states(report) == {"near": "undecided", "far": "holds", "plain": "holds"}
+
+
+@pytest.mark.parametrize("job", ["BranchParts", "SelectParts"])
+def test_the_driver_repeats_a_lost_part_of_a_limited_search(job):
+    torus(4, {"links": 1, "brokers": 1}, BUDGETS)
+    runner, options = Copying(2, failing=job), Options(engine="graph")
+    assert rendered(sharded(runner, options)) == rendered(lint_files(["t.yaml"], options))
+    assert runner.units[job]
+
+
+@pytest.mark.parametrize(
+    ("module", "function", "expected"),
+    [
+        ("budgets.paths", "_add_longest", {"near": "holds", "far": "undecided", "plain": "holds"}),
+        ("diagnosis.latencies", "_worst", {"near": "undecided", "far": "undecided", "plain": "holds"}),
+    ],
+)
+def test_a_time_limit_leaves_only_unfinished_budgets_undecided(monkeypatch, module, function, expected):
+    owner = import_module(f"momlint.analysers.routed.{module}")
+    original = getattr(owner, function)
+
+    def expiring(*arguments):
+        if function == "_worst" or arguments[1].topic == 1:
+            raise clock.OutOfTime(clock._Clock.running)
+        return original(*arguments)
+
+    torus(4, {"links": 1}, BUDGETS)
+    monkeypatch.setattr(owner, function, expiring)
+    report = lint_files(["t.yaml"], Options(engine="graph"))
+    assert states(report) == expected
+    assert {finding.help for finding in report.findings} == {"increase `--timeout`"}
+
+
+@pytest.mark.slow
+def test_a_pool_gives_the_serial_report():
+    topics = BUDGETS | {"late": FAR | {"max_hops": 3}, "weak": {"publishers": ["edge"], "subscribers": ["b2-2"]}}
+    torus(4, {"links": 2}, topics)
+    report = lint_files(["t.yaml"], Options())
+    assert {finding.code for finding in report.findings} == {"MOM502", "MOM602"}
+    with Processes(2, ShardLimits()) as pool:
+        assert rendered(check_files(["t.yaml"], Options(), pool, large=0.0, least=0.0)) == rendered(report)
+
+
+def test_a_witness_that_a_worker_refuses_is_a_disagreement(monkeypatch):
+    torus(4, {"links": 1}, BUDGETS)
+    monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
+    monkeypatch.setattr(witnessed, "SEARCH_UP_TO", 0)
+    monkeypatch.setattr(Choices, "remaining", lambda choices, measure: dict.fromkeys(choices.steps, 0))
+    monkeypatch.setattr(GraphWitnesses, "hop_counts", lambda witnesses, onward, lengths: lengths * 0)
+    monkeypatch.setattr(GraphWitnesses, "representatives", lambda witnesses, nodes, tail, head: np.zeros(nodes, int))
+    report = sharded(Copying(2), Options())
+    assert rendered(report) == rendered(lint_files(["t.yaml"], Options()))
+    messages = " ".join(finding.message for finding in report.findings if finding.code == "MOM902")
+    assert all(subject in messages for subject in ("meet their budgets", "routes deliver", "disconnect"))

@@ -1,0 +1,269 @@
+"""Test that the topic shards and the colours of one bridged deployment give the same report on every runner."""
+
+from __future__ import annotations
+
+import json
+import pickle
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from bench.bench_estates import estate_text
+from bench.bench_topic_shards import write_ring
+from bench.large_estate import write_estate
+from momlint.analysers.bridged.fault_tolerance.failures import ColourResult
+from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
+from momlint.analysers.bridged.fault_tolerance.survival import Survival
+from momlint.analysers.bridged.model.scenarios import Scenario
+from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
+from momlint.analysers.interface import EngineChoice, FleetServices
+from momlint.base.access import Access
+from momlint.lint import Options
+from momlint.lint.checks import run_checks
+from momlint.lint.results import FileResult
+from momlint.readers.inputs.opening import open_bytes
+from momlint.run.workers import ShardLimits
+from momlint.run.workers.processes import Processes
+from momlint.run.workers.reading import ReadFiles
+from momlint.run.workers.spread import Parts
+from momlint.run.workers.topics import CheckColours, FollowPublications, ScreenFailures, SearchTopics
+from momlint.run.workers.work import Runner, UnitFault, Work
+from tests.analysers.bridged.estates import random_estate
+from tests.analysers.bridged.requirements.comparison import disagreements
+from tests.analysers.bridged.requirements.expected import expected_of
+from tests.analysers.bridged.requirements.files import write
+from tests.analysers.bridged.requirements.layers import layered
+from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
+from tests.run.workers.gated import Watching
+from tests.run.workers.reports import rendered
+from tests.run.workers.topologies import fleet_with_colours
+from tests.support.budget import ALL, examples
+from tests.support.checking import check_files, lint_files
+
+if TYPE_CHECKING:
+    from momlint.run.workers.spark import OnSpark
+
+pytestmark = pytest.mark.slow
+
+OPTIONS = Options()
+
+
+def ring(folder: Path, families: int) -> list[str]:
+    return sorted(map(str, write_ring(folder / "ring", families, levels=1, loop=True).iterdir()))
+
+
+@pytest.mark.parametrize("families", [2, 160], ids=["by origin", "by family"])
+@pytest.mark.exhaustive(2)
+def test_a_pool_gives_the_same_report(tmp_path: Path, families: int) -> None:
+    files = ring(tmp_path, families)
+    expected = lint_files(files, OPTIONS)
+    assert [finding.code for finding in expected.findings] == ["MOM801"]
+    with Processes(2, ShardLimits()) as pool:
+        runner = Watching(pool)
+        assert rendered(check_files(files, OPTIONS, runner, least=0)) == rendered(expected)
+    assert [*map(type, runner.jobs)] == [ReadFiles, SearchTopics]
+
+
+def test_a_lost_shard_is_undecided(tmp_path: Path) -> None:
+    class Crashing:
+        workers = 2
+
+        def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
+            return (work.undecided(unit, UnitFault("crash", "the worker crashed", "")) for unit in range(work.units))
+
+    (finding,) = check_files(ring(tmp_path, 1), OPTIONS, Crashing(), least=0).findings
+    assert finding.code == "MOM901"
+    assert finding.message.endswith("the worker crashed")
+
+
+def assert_equal_reports(files: list[str], runner: Runner) -> None:
+    distributed, serial = check_files(files, OPTIONS, runner, least=0), lint_files(files, OPTIONS)
+    assert rendered(distributed) == rendered(serial)
+    assert distributed.proof.requirements == serial.proof.requirements
+    assert any(record.exempt for record in serial.proof.requirements)
+
+
+@pytest.mark.parametrize("shape", ["standby", "dual-homed", "loop"])
+@pytest.mark.exhaustive(2)
+def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> None:
+    files = fleet_with_colours(tmp_path, shape)
+    with Processes(1, ShardLimits()) as pool:
+        runner = Watching(pool)
+        assert_equal_reports(files, runner)
+    assert CheckColours in map(type, runner.jobs)
+
+
+def test_topics_and_colours_on_spark(spark: OnSpark, spark_notes: list[str], tmp_path: Path) -> None:
+    files, runner = fleet_with_colours(tmp_path, "dual-homed"), Watching(spark)
+    assert_equal_reports(files, runner)
+    assert {*map(type, runner.jobs)} == {ReadFiles, SearchTopics, CheckColours}
+    spark.summarise()
+    shards, workers = spark_notes[-2:]
+    for kind in ("topic", "colour"):
+        announced = re.findall(rf"stage \d+: (\d+) shards? by {kind}$", "\n".join(spark_notes), re.MULTILINE)
+        assert f" {sum(map(int, announced))} by {kind}" in shards
+    assert re.match(rf"\d+ workers? on .+ ran {shards.split()[2]} shards", workers)
+
+
+def test_the_generated_estate_is_sharded_by_topic_and_by_colour(tmp_path: Path) -> None:
+    files = [str(write_estate(tmp_path, families=1, edges=2))]
+    with Processes(1, ShardLimits()) as pool:
+        runner = Watching(pool)
+        assert not check_files(files, OPTIONS, runner, least=0).findings
+    assert {"topic", "colour"} <= {job.sharded_by for job in runner.jobs}
+
+
+class Copying:
+    """Runs the checks of failures on a pickled copy, and in reverse order, as workers may. It keeps the previews."""
+
+    workers, is_remote = 2, False
+
+    def __init__(self) -> None:
+        self.previews: list[ScenarioPreview | None] = []
+        self.is_running = False
+
+    def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
+        copy = (
+            pickle.loads(pickle.dumps(work))
+            if isinstance(work, (CheckColours, FollowPublications, ScreenFailures))
+            else work
+        )
+        self.is_running = True
+        results = [copy.run(unit) for unit in reversed(range(work.units))]
+        self.is_running = False
+        self.previews += [result.preview() for result in results if isinstance(result, ColourResult)]
+        return reversed(results)
+
+
+def checked(file: Path, runner: Copying | None, engine: EngineChoice = "graph") -> FileResult:
+    """Check a file. The graph engine tries the tolerated failures one by one."""
+    opened = open_bytes(file.read_bytes(), str(file), Access.of(str(file)))
+    return run_checks(opened, Options(engine=engine), FleetServices(spread=runner and Parts(runner, least=0)))
+
+
+def tree_with_standbys(rng: Random) -> dict[str, Any]:
+    """Return a tree whose links move to random standbys, so that many failures close a cycle."""
+    brokers, links = [f"b{number}" for number in range(6)], []
+    for number in range(1, len(brokers)):
+        near, far = brokers[number], rng.choice(brokers[:number])
+        standby = rng.choice([broker for broker in brokers if broker not in (near, far)])
+        links.append({"between": [near, far], "alternatives": {far: [standby]}})
+    colours = {f"k{number}": rng.sample(brokers, rng.choice([1, 2])) for number in range(4)}
+    return {
+        "momlint": 1,
+        "brokers": brokers,
+        "routing": {"protocol": "relay", "guard": {"split_horizon": "connection"}},
+        "links": links,
+        "topics": {"a/#": {"publishers": brokers, "subscribers": brokers[-2:], "max_hops": 4}},
+        "failures": {"colours": colours, "tolerate": {"brokers": 1}},
+    }
+
+
+def test_faulty_colours_and_tolerated_failures_give_the_serial_report(tmp_path: Path) -> None:
+    runner, file = Copying(), tmp_path / "topology.yaml"
+    for seed in range(examples(200)):
+        generate = tree_with_standbys if seed % 10 else random_estate
+        file.write_text(json.dumps(generate(Random(seed))))
+        distributed, serial = checked(file, runner), checked(file, None)
+        assert distributed.findings == serial.findings, seed
+        assert distributed.proof == serial.proof, seed
+    assert any(preview.drafts for preview in runner.previews if preview)
+    assert any(preview.faults.drafts for preview in runner.previews if preview)
+
+
+def test_the_failures_that_the_solver_selects_give_the_serial_report(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
+    runner = Copying()
+    for seed in range(examples(120)):
+        rng = Random(seed)
+        deployment = replace(layered(rng), tolerate={"brokers": 2}) if seed % 2 else hubs_with_leaves(rng)
+        file = write(deployment, tmp_path)
+        distributed, serial = checked(file, runner, "auto"), checked(file, None, "auto")
+        assert distributed.findings == serial.findings, seed
+        assert distributed.proof == serial.proof, seed
+    file.write_text(estate_text("weather", 0.04, has_mistake=True))
+    assert checked(file, runner, "auto").findings == checked(file, None, "auto").findings
+    assert any(preview.violations for preview in runner.previews if preview)
+
+
+def test_publications_in_blocks_give_the_serial_report_and_agree_with_the_walker(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
+    runner, count, follow = Watching(Copying()), 2_000 if ALL else 20, PublicationCoverage.__init__
+
+    def in_blocks(coverage: PublicationCoverage, relay: Any, cross_check: Any = None, _: Any = None) -> None:
+        follow(coverage, relay, cross_check, Parts(runner, least=0))
+
+    for seed in range(count):
+        deployment = replace(hubs_with_leaves(Random(seed)), tolerate={}, colours={}, takeover={})
+        if seed % 2:  # Plain entries are checked as subscriptions, which need the publications.
+            entries = tuple(replace(entry, never=(), max_hops=None) for entry in deployment.entries)
+            deployment = replace(deployment, entries=entries)
+        file = write(deployment, tmp_path)
+        engine: EngineChoice = "graph" if seed % 10 > 1 else "auto"
+        serial = checked(file, None, engine)
+        with monkeypatch.context() as patch:
+            patch.setattr(PublicationCoverage, "__init__", in_blocks)
+            distributed = checked(file, None, engine)
+            assert not disagreements(deployment, expected_of(deployment), tmp_path, "graph"), seed
+        assert (distributed.findings, distributed.proof) == (serial.findings, serial.proof), seed
+    assert len(runner.jobs) > count
+
+
+def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool) -> None:
+    file, watching = folder / "topology.yaml", Watching(runner)
+    file.write_text(estate_text("weather", 0.04, has_mistake=has_mistake))
+    assert_equal_reports([str(file)], watching)
+    assert ScreenFailures in map(type, watching.jobs)
+    assert (CheckColours in map(type, watching.jobs)) == has_mistake
+
+
+@pytest.mark.parametrize("has_mistake", [False, True])
+def test_the_solver_and_its_replays_in_a_pool(tmp_path: Path, has_mistake: bool) -> None:
+    with Processes(2, ShardLimits()) as pool:
+        assert_solver_is_sharded(tmp_path, pool, has_mistake=has_mistake)
+
+
+def test_the_solver_and_its_replays_on_spark(spark: OnSpark, spark_notes: list[str], tmp_path: Path) -> None:
+    assert_solver_is_sharded(tmp_path, spark, has_mistake=True)
+    assert any(note.endswith("shards by topic and tolerated failure") for note in spark_notes)
+
+
+def test_the_driver_answers_the_task_of_a_lost_worker(tmp_path: Path) -> None:
+    class Losing(Copying):
+        def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
+            if isinstance(work, ScreenFailures):
+                return (work.undecided(unit, UnitFault("crash", "", "")) for unit in range(work.units))
+            return super().run(work, seconds)
+
+    file = tmp_path / "topology.yaml"
+    file.write_text(estate_text("weather", 0.03, has_mistake=True))
+    assert checked(file, Losing(), "auto").findings == checked(file, None, "auto").findings != []
+
+
+def test_the_driver_repeats_no_faulty_scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    file = tmp_path / "topology.yaml"
+    # Without standbys, the failure of the first hub of each region loses messages.
+    text = estate_text("shops", 0.003).replace("""    alternatives: {"hub-{r}-1": ["hub-{r}-*"]}\n""", "")
+    file.write_text(text + "  colours: {a: [hub-ap-3], b: [hub-eu-1, hub-us-3], c: [hub-eu-2, hub-us-1]}\n")
+    serial, runner, check = checked(file, None), Copying(), Survival._check
+    on_driver = []
+
+    def recording(survival: Survival, scenario: Scenario, *arguments: Any) -> object:
+        if not runner.is_running:
+            on_driver.append(scenario.names)
+        return check(survival, scenario, *arguments)
+
+    monkeypatch.setattr(Survival, "_check", recording)
+    assert checked(file, runner).findings == serial.findings
+    assert [finding.code for finding in serial.findings].count("MOM502") == 3
+    # The driver times the first colour and the first tolerated failure.
+    assert on_driver == [("hub-ap-3",), ("hub-eu-1",)]

@@ -1,0 +1,20 @@
+"""Returns the deliveries that ``trace`` reports, for comparison with real brokers and simulations."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.tools.flow.message import TracedMessage
+
+
+def traced(relay: Relay, origin: str, topic: str) -> Counter[tuple[str, str]] | None:
+    """Return the copies by (broker, topic), or None for a loop. Assert that the listed hops agree with them."""
+    message = TracedMessage(relay, relay.names.index(origin), topic)
+    hops, _ = message.route()
+    assert message.loops == any(hop.repeats in ("loop", "growth") for hop in hops)
+    if message.loops:
+        return None
+    copies = Counter({(delivery.broker, delivery.topic): delivery.copies or 0 for delivery in message.deliveries()})
+    assert {(hop.target, hop.topic) for hop in hops} == {*copies}
+    return copies
