@@ -27,10 +27,9 @@ from momlint.findings import (
 from momlint.findings.verdict import Property
 from momlint.lint.assumptions import assumed_for_delivery
 from momlint.lint.options import Options
-from momlint.lint.precedence import CandidateFinding, settle, without_superseded
-from momlint.lint.results import FileResult, add_counts, add_problem, add_proof, make_finding
-from momlint.lint.selection import FindingFilter, apply_ignores, collect_suppressions, report_misspelt_ignores
-from momlint.lint.shared_scenarios import with_cuts_joined, without_partly_empty
+from momlint.lint.precedence import CandidateFinding, settle
+from momlint.lint.results import FileResult, TopologyFindings, add_counts, add_problem, add_proof, make_finding
+from momlint.lint.selection import FindingFilter, collect_suppressions
 
 if TYPE_CHECKING:
     from momlint.model.network.network import Network
@@ -42,7 +41,7 @@ if TYPE_CHECKING:
 def run_checks(
     opened: Opened, options: Options, services: FleetServices, only_delivery: tuple[str, ...] | None = None
 ) -> FileResult:
-    """Run the enabled checks on each topology of an input. See `Request` for `only_delivery`."""
+    """Run the enabled checks on an input, and fill the result's `by_topology`. See `Request` for `only_delivery`."""
     source = opened.source
     result = FileResult(summary=Summary(files=1), file=source.file, wanted=opened.wanted)
     result.sources[source.file] = source.lines
@@ -70,28 +69,12 @@ def run_checks(
             topics = loaded.topology.topics
             result.matched_rules += [policy.code for policy in options.policies if policy.speaks_of(topics)]
             _check_topology(result, loaded, network, options, services, only_delivery)
-            # Relate the findings of this topology to the requirements that they affect.
-            if only_delivery is None and result.findings[first_finding:]:
-                from momlint.lint.concerns import with_concerns
-
-                findings, requirements = result.findings[first_finding:], result.proof.requirements[first_requirement:]
-                selection = FindingFilter(options, result.suppressions)
-                if loaded.topology.clusters:
-                    findings = without_superseded(findings, options.yields_to, selection.hides)
-                result.findings[first_finding:] = with_concerns(findings, requirements, loaded, selection)
         elif options.certificate_folder is not None and (opened.deployment is None or loaded.index in opened.joined):
             result.uncertified.append(f"{source.file}: there is no topology to certify")
-        report_misspelt_ignores(result, loaded, options)
-        apply_ignores(result, loaded)
-        if loaded.topology is not None and loaded.topology.planned is not None:
-            from momlint.lint.outdated_tables import with_outdated_tables
-
-            selection = FindingFilter(options, result.suppressions)
-            result.findings[first_finding:] = with_outdated_tables(result.findings[first_finding:], loaded, selection)
+        findings, requirements = result.findings[first_finding:], result.proof.requirements[first_requirement:]
+        result.by_topology.append(TopologyFindings(findings, requirements, only_delivery is not None))
+        del result.findings[first_finding:]
     _add_client_claims(result.proof, opened)
-    if opened.deployment is not None and len(opened.topologies) > 1:
-        result.findings = without_partly_empty(result.findings, opened.topologies)
-    result.findings = with_cuts_joined(result.findings)
     return result
 
 

@@ -6,24 +6,29 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from momlint.analysers.interface import FleetServices
-from momlint.base.loading import load
 from momlint.findings import Severity
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
+from momlint.lint.topology_passes import Pass
 from momlint.readers.inputs.opened import Opened
+
+
+def _only_if(applies: Callable[[FileResult, Opened, Options], bool]) -> Callable[[Callable[[], Pass]], Pass]:
+    """Turn a function that imports a pass into that pass. It loads and runs only if `applies` is true."""
+    return lambda load: OnDemand(load, applies)
 
 
 @dataclass(frozen=True)
 class OnDemand:
-    """The pass that `reference` names as ``module:function``. It loads and runs only if `applies` is true."""
+    """A pass that `load` imports."""
 
-    reference: str
+    load: Callable[[], Pass]
     applies: Callable[[FileResult, Opened, Options], bool]
 
     def __call__(self, result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
         """Run the pass, or return the result as it is."""
         if self.applies(result, opened, options):
-            result = load(self.reference)(result, opened, options, services)
+            result = self.load()(result, opened, options, services)
         return result
 
 
@@ -65,3 +70,73 @@ def needs_corrections(result: FileResult, opened: Opened, options: Options) -> b
     reported = (finding for finding in result.findings if not finding.is_hidden)
     is_blocked = any(finding.code == "MOM803" or finding.reason == "user-lacks-right" for finding in reported)
     return options.finds_corrections and is_blocked
+
+
+@_only_if(has_several_brokers)
+def add_external_copies() -> Pass:
+    from momlint.lint import external_copies
+
+    return external_copies.add_external_copies
+
+
+@_only_if(has_guessed_fault)
+def doubt_guessed_faults() -> Pass:
+    from momlint.lint import guesses
+
+    return guesses.doubt_guessed_faults
+
+
+@_only_if(needs_certificate)
+def certify_bridges() -> Pass:
+    from momlint.lint import certificates
+
+    return certificates.certify_bridges
+
+
+@_only_if(needs_causes)
+def lead_to_missing_standbys() -> Pass:
+    from momlint.lint import missing_standbys
+
+    return missing_standbys.lead_to_missing_standbys
+
+
+@_only_if(needs_causes)
+def trace_causes() -> Pass:
+    from momlint.lint import shared_causes
+
+    return shared_causes.trace_causes
+
+
+@_only_if(needs_causes)
+def lead_to_refusing_settings() -> Pass:
+    from momlint.lint import refusing_settings
+
+    return refusing_settings.lead_to_refusing_settings
+
+
+@_only_if(needs_values)
+def lead_to_values() -> Pass:
+    from momlint.lint import chart_values
+
+    return chart_values.lead_to_values
+
+
+@_only_if(is_faulty_deployment)
+def account_for_switch_overs() -> Pass:
+    from momlint.lint import switch_overs
+
+    return switch_overs.account_for_switch_overs
+
+
+@_only_if(needs_corrections)
+def lead_to_refusing_rules() -> Pass:
+    from momlint.lint import refusing_rules
+
+    return refusing_rules.lead_to_refusing_rules
+
+
+@_only_if(needs_corrections)
+def lead_to_corrections() -> Pass:
+    from momlint.lint import corrections
+
+    return corrections.lead_to_corrections

@@ -19,9 +19,9 @@ from momlint.base.faults import FaultTrait, fault_of, traits_in
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.base.steps import steps_so_far
 from momlint.findings import Finding, Related, Severity
-from momlint.lint.checks import run_checks
 from momlint.lint.moving import moved
 from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
+from momlint.lint.topology_passes import check_variant
 from momlint.model.topology.load import section_place
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 from momlint.readers.inputs.model import ReadTimeout
@@ -78,14 +78,14 @@ class EditedInput:
         """Return whether no finding reports a route. The full check runs only if the check of delivery passes."""
         _, colour = route
         if colour not in self._undelivered_in:
-            result = run_checks(self.opened, self._options, FleetServices(), () if colour is None else (colour,))
+            result = check_variant(self.opened, self._options, FleetServices(), () if colour is None else (colour,))
             self._undelivered_in[colour] = None if result.summary.undecided else _undelivered(result.findings)
         undelivered = self._undelivered_in[colour]
         return undelivered is not None and route not in undelivered and route not in self.undelivered
 
     @cached_property
     def _result(self) -> FileResult:
-        return run_checks(self.opened, self._options, FleetServices())
+        return check_variant(self.opened, self._options, FleetServices())
 
     @property
     def exempt_routes(self) -> int:

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 from momlint.analysers.interface import FleetServices
 from momlint.findings.baseline import NEVER
 from momlint.findings.verdict import Property
-from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, refutes
+from momlint.lint.topology_passes import check_variant
 from momlint.source.gaps import Effect, has_effect
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def add_external_copies(result: FileResult, opened: Opened, options: Options, se
     names = {name for network in networks for name in (*_with_several_paths(network), *_behind_clients(network))}
     if not names:
         return result
-    rechecked = run_checks(opened.assuming("external-subscribers"), options, services)
+    rechecked = check_variant(opened.assuming("external-subscribers"), options, services)
     missing = names - {finding.data.get("broker") for finding in _duplicates(result)}
     result.findings += [finding for finding in _duplicates(rechecked) if finding.data.get("broker") in missing]
     if not result.summary.undecided:

@@ -11,8 +11,8 @@ from momlint.base.phrasing import phrase
 from momlint.base.read_cache import ReadCache, once_per_run
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
-from momlint.lint.checks import run_checks
 from momlint.lint.results import FileResult, add_problem
+from momlint.lint.topology_passes import check_variant
 from momlint.readers.checks.certainty import unless
 from momlint.readers.formats.guesses import Guess, GuessKind
 from momlint.readers.inputs.model import Deployment, ReadTimeout
@@ -111,6 +111,6 @@ def _faults(files: tuple[str, ...], kind: GuessKind, options: Options) -> set[Ha
         except (OSError, ReadTimeout):
             continue  # The faults then stay unconfirmed, and name their guess.
         faults.update(
-            _identity(finding, opened, kind) for finding in run_checks(opened, options, FleetServices()).findings
+            _identity(finding, opened, kind) for finding in check_variant(opened, options, FleetServices()).findings
         )
     return faults

@@ -24,10 +24,10 @@ from momlint.findings import (
 from momlint.findings.baseline import NEVER
 from momlint.findings.meaning import Hypothesis, LinkEffect, Meaning
 from momlint.findings.verdict import Credit, Property, add_credit
-from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem, refutes
 from momlint.lint.selection import FindingFilter
+from momlint.lint.topology_passes import check_variant
 from momlint.readers.inputs.overview import located_gaps, raw_gaps, real_location
 from momlint.source.gaps import Aspect, Effect, has_aspect, has_effect, is_bounded, may_hide_route
 
@@ -55,7 +55,7 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
         from momlint.lint.relevance import idle_gaps
 
         assumed = opened.assuming("worst-case")
-        worst = run_checks(assumed, options, services)
+        worst = check_variant(assumed, options, services)
         idle = _remove_notes(result, idle_gaps(opened, as_read, assumed, worst), opened, options)
         gaps = [gap for gap in gaps if gap not in idle]
         if not gaps:  # The proof includes the routes that have no known filter.
@@ -173,7 +173,7 @@ def account_for_conditions(result: FileResult, opened: Opened, options: Options,
         return result
     with_conditions = opened.assuming("conditions")
     with_conditions.assuming = opened.assuming
-    complete = run_checks(with_conditions, options, services)
+    complete = check_variant(with_conditions, options, services)
     account_for_gaps(complete, with_conditions, options, services)
     before, after = ({_key(fault) for fault in _extra_copies(run.findings)} for run in (result, complete))
     return complete if result.proof.gaps or before != after else result
@@ -195,7 +195,7 @@ def account_for_guess(result: FileResult, opened: Opened, options: Options, serv
     guesses = {gap for loaded in with_conditions.topologies for gap in loaded.problems if has_effect(gap, Effect.GUESS)}
     if not guesses:
         return result
-    guessed = run_checks(with_conditions, options, services)
+    guessed = check_variant(with_conditions, options, services)
     guessed.findings = [note for note in guessed.findings if note.code in NEVER or note.code == "MOM816"]
     guessed.proof.gaps, guessed.proof.may_loop = (
         tuple(located_gaps(with_conditions, raw_gaps(with_conditions, with_conditions.topologies))),
@@ -220,7 +220,7 @@ def account_for_optional_fragments(
     if opened.without_optional is None or not (faults or result.proof.with_delivery or result.proof.specifications):
         return result
     reduced = opened.without_optional()
-    certain = run_checks(reduced, options, services)
+    certain = check_variant(reduced, options, services)
     is_needed = bool(_codes_of_missing_paths(certain) - _codes_of_missing_paths(result))
     account_for_gaps(certain, reduced, options, services)
     before, after = set(map(_key, result.findings)), set(map(_key, certain.findings))
@@ -241,7 +241,7 @@ def account_for_optional_fragments(
 
 def _check_assuming(assumption: Assumption, opened: Opened, options: Options, services: FleetServices) -> FileResult:
     assert opened.assuming is not None
-    return run_checks(opened.assuming(assumption), options, services)
+    return check_variant(opened.assuming(assumption), options, services)
 
 
 def _key(finding: Finding) -> tuple[str, str, Span]:

@@ -11,22 +11,12 @@ Error handling and the cache (`momlint.lint.units`) and the workers (`momlint.ru
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import Final
 
 from momlint.analysers.interface import FleetServices
 from momlint.findings import Report
+from momlint.lint import conditions
 from momlint.lint.checks import run_checks
-from momlint.lint.conditions import (
-    OnDemand,
-    has_guessed_fault,
-    has_several_brokers,
-    is_faulty_deployment,
-    needs_causes,
-    needs_certificate,
-    needs_corrections,
-    needs_values,
-)
 from momlint.lint.counts import add_census, count_checked_queues, count_scenarios_once, report_unread_services
 from momlint.lint.deployments import finish_deployment
 from momlint.lint.incomplete import (
@@ -40,15 +30,13 @@ from momlint.lint.opening import open_input
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
 from momlint.lint.supplements import add_supplement
+from momlint.lint.topology_passes import TOPOLOGY_PASSES, Pass
 from momlint.lint.undeployed import as_undeployed, is_undeployed
 from momlint.readers.inputs.model import Unit
 from momlint.readers.inputs.opened import Opened
 
 #: The services of a check that runs without workers.
 ALONE: Final = FleetServices()
-
-#: A pass returns the result, which it may have changed or replaced.
-Pass: TypeAlias = Callable[[FileResult, Opened, Options, FleetServices], FileResult]
 
 
 def check_unit(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
@@ -82,33 +70,35 @@ def _add_concealed_findings(
 
 
 PASSES: Final[tuple[Pass, ...]] = (
-    # Incomplete input comes first, because this pass withdraws findings.
+    # These also apply to each variant of the input that a later pass checks.
+    *TOPOLOGY_PASSES,
+    # Incomplete input comes next, because this pass withdraws findings.
     account_for_gaps,
     # This one applies only if no gap remains.
-    OnDemand("momlint.lint.external_copies:add_external_copies", has_several_brokers),
+    conditions.add_external_copies,
     # These may replace the result with that of another check.
     account_for_conditions,
     account_for_guess,
     account_for_optional_fragments,
     # This one needs the findings of the last check, at their own locations.
-    OnDemand("momlint.lint.guesses:doubt_guessed_faults", has_guessed_fault),
+    conditions.doubt_guessed_faults,
     # No later pass replaces the result, so these counts and records stay.
     count_scenarios_once,
     add_census,
     count_checked_queues,
     report_unread_services,
-    OnDemand("momlint.lint.certificates:certify_bridges", needs_certificate),
+    conditions.certify_bridges,
     # These passes need findings that still point into generated texts.
-    OnDemand("momlint.lint.missing_standbys:lead_to_missing_standbys", needs_causes),
-    OnDemand("momlint.lint.shared_causes:trace_causes", needs_causes),
-    OnDemand("momlint.lint.refusing_settings:lead_to_refusing_settings", needs_causes),
-    OnDemand("momlint.lint.chart_values:lead_to_values", needs_values),
+    conditions.lead_to_missing_standbys,
+    conditions.trace_causes,
+    conditions.lead_to_refusing_settings,
+    conditions.lead_to_values,
     # This one moves the findings into the user's files, where the remaining passes need them.
     finish_deployment,
-    OnDemand("momlint.lint.switch_overs:account_for_switch_overs", is_faulty_deployment),
+    conditions.account_for_switch_overs,
     # The search for corrections skips the findings that an ACL line already explains.
-    OnDemand("momlint.lint.refusing_rules:lead_to_refusing_rules", needs_corrections),
-    OnDemand("momlint.lint.corrections:lead_to_corrections", needs_corrections),
+    conditions.lead_to_refusing_rules,
+    conditions.lead_to_corrections,
     # A finding is new only if no final location has it.
     _add_concealed_findings,
 )

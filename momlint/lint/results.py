@@ -11,6 +11,7 @@ from momlint.base.credentials import SourceLines
 from momlint.base.phrasing import reason_of
 from momlint.findings import (
     RENAMED_RULES,
+    CheckedRequirement,
     Draft,
     Finding,
     Problem,
@@ -48,6 +49,15 @@ class FormerNames(NamedTuple):
 
 
 @dataclass(slots=True)
+class TopologyFindings:
+    """The findings and the checked requirements of one topology, before any pass."""
+
+    findings: list[Finding]
+    requirements: Sequence[CheckedRequirement]
+    is_only_delivery: bool
+
+
+@dataclass(slots=True)
 class FileResult:
     """The picklable result of checking one deployment or topology. `failure` is set if it could not be read.
 
@@ -73,6 +83,8 @@ class FileResult:
     former_names: FormerNames | None = None
     #: The codes of the custom rules that match a topic of the unit.
     matched_rules: list[str] = field(default_factory=list)
+    #: One entry for each topology of the input. The first passes move them into `findings`.
+    by_topology: list[TopologyFindings] = field(default_factory=list)
     #: See `momlint.readers.inputs.model.Deployment.is_supplement`.
     is_supplement: bool = False
     census: Sequence[CensusEntry] = ()

@@ -11,11 +11,11 @@ from momlint.analysers.interface import FleetServices
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.findings import Finding, Problem, Severity
-from momlint.lint.checks import run_checks
 from momlint.lint.deployments import finish_deployment
 from momlint.lint.incomplete import account_for_gaps
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
+from momlint.lint.topology_passes import check_variant
 from momlint.readers.inputs.model import Deployment
 from momlint.readers.inputs.units import units_of
 from momlint.source.gaps import gap
@@ -112,7 +112,7 @@ class _States:
             return None  # Another file needs the link's file, so the loop stays an error.
         loops = []
         for opened in deployments:
-            state = run_checks(opened, self._options, self._services)
+            state = check_variant(opened, self._options, self._services)
             account_for_gaps(state, opened, self._options, self._services)
             finish_deployment(state, opened, self._options, self._services)
             if state.summary.undecided:

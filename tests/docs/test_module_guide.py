@@ -22,7 +22,7 @@ def paths_in(text):
 
 def test_the_guide_names_only_existing_modules():
     named = paths_in(GUIDE)
-    assert "workers/spark.py" in named
+    assert "run/workers/spark.py" in named
     assert [name for name in named if not (PACKAGE / name).exists() and not (CHECKOUT / name).exists()] == []
 
 

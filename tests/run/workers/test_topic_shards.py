@@ -24,8 +24,8 @@ from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.interface import EngineChoice, FleetServices
 from momlint.base.access import Access
 from momlint.lint import Options
-from momlint.lint.checks import run_checks
 from momlint.lint.results import FileResult
+from momlint.lint.topology_passes import check_variant
 from momlint.readers.inputs.opening import open_bytes
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.processes import Processes
@@ -143,7 +143,7 @@ class Copying:
 def checked(file: Path, runner: Copying | None, engine: EngineChoice = "graph") -> FileResult:
     """Check a file. The graph engine tries the tolerated failures one by one."""
     opened = open_bytes(file.read_bytes(), str(file), Access.of(str(file)))
-    return run_checks(opened, Options(engine=engine), FleetServices(spread=runner and Parts(runner, least=0)))
+    return check_variant(opened, Options(engine=engine), FleetServices(spread=runner and Parts(runner, least=0)))
 
 
 def tree_with_standbys(rng: Random) -> dict[str, Any]:
