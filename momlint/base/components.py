@@ -1,8 +1,8 @@
-"""Finds the connected components of a graph of names or numbers."""
+"""Finds the connected and strongly connected components of a graph of names or numbers."""
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Generic, TypeVar
 
 Node = TypeVar("Node", str, int)
@@ -24,6 +24,40 @@ def connected(nodes: Iterable[Node], edges: Iterable[tuple[Node, Node]]) -> Iter
                 pending += neighbours.pop(node)
         if component:
             yield sorted(component)
+
+
+def strong_components(successors: Mapping[int, Sequence[int]], starts: Iterable[int]) -> list[list[int]]:
+    """Return the strongly connected components that `starts` reach, successors first."""
+    result: list[list[int]] = []
+    # This is Tarjan's algorithm. A node is numbered by its position on the stack.
+    low: dict[int, int] = {}
+    stack: list[int] = []
+    done = len(successors)  # Higher than any position. It marks the nodes whose component is complete.
+    # The recursion is explicit: a call has the position of its node, and the successors that it has not visited.
+    calls: list[tuple[int, Iterator[int]]] = [(-1, iter(starts))]
+    while calls:
+        position, pending = calls[-1]
+        for node in pending:
+            if node in low:
+                continue
+            if not successors[node]:  # Most nodes are leaves.
+                low[node] = done
+                result.append([node])
+                continue
+            low[node] = len(stack)
+            calls.append((len(stack), iter(successors[node])))
+            stack.append(node)
+            break
+        else:
+            calls.pop()
+            if position >= 0:
+                node = stack[position]
+                low[node] = min(position, *map(low.__getitem__, successors[node]))
+                if low[node] == position:
+                    result.append(stack[position:])
+                    low.update(dict.fromkeys(result[-1], done))
+                    del stack[position:]
+    return result
 
 
 class DisjointSets(Generic[_T]):

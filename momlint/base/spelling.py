@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import difflib
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from itertools import islice
 from typing import Final
 
@@ -13,6 +12,9 @@ _DIGITS: Final = re.compile(r"[0-9]+")
 #: Shorter words are often one edit apart by chance.
 _SHORTEST: Final = 5
 _MAX_COMPARED: Final = 200
+#: Comparing with more names than this takes longer than the hint is worth.
+_MAX_NAMES = 20_000
+_ALIKE = 0.6
 
 
 def distance(first: str, second: str) -> int:
@@ -43,7 +45,67 @@ def closest(written: str, names: Collection[str]) -> str | None:
     """Return the name that is most like a word, if any is similar. Many names are compared only by their start."""
     if len(names) > _MAX_COMPARED:
         names = [*islice((name for name in names if name[:_SHORTEST] == written[:_SHORTEST]), _MAX_COMPARED)]
-    return next(iter(difflib.get_close_matches(written, names, 1)), None)
+    return most_alike(written, names)
+
+
+def most_alike(written: str, names: Iterable[str], alike: float = _ALIKE) -> str | None:
+    """Like `nearest`, but case matters, the last name in sorted order wins a tie, and all names are compared."""
+    from difflib import get_close_matches
+
+    return next(iter(get_close_matches(written, names, 1, alike)), None)
+
+
+def nearest(name: str, names: Collection[str], alike: float = _ALIKE) -> str | None:
+    """Return the name most similar to `name`, or None if no Ratcliff/Obershelp ratio reaches `alike`.
+
+    The comparison ignores case, and the first name wins a tie. With more than 20,000 names, the result is None.
+    """
+    if len(names) > _MAX_NAMES:
+        return None
+    # Imported late, because a valid topology needs no hint.
+    from difflib import SequenceMatcher
+
+    matcher: SequenceMatcher[str] = SequenceMatcher(autojunk=False)
+    matcher.set_seq2(name.casefold())
+    best, best_ratio = None, alike
+    for candidate in names:
+        matcher.set_seq1(candidate.casefold())
+        # The quick ratios are upper bounds.
+        if min(matcher.real_quick_ratio(), matcher.quick_ratio()) < best_ratio:
+            continue
+        ratio = matcher.ratio()
+        if ratio > best_ratio or (best is None and ratio >= best_ratio):
+            best, best_ratio = candidate, ratio
+    return best
+
+
+def looks_like(name: str, names: Collection[str]) -> float:
+    """Score from 0 to 2 how closely `name` resembles any of `names` in spelling and shape.
+
+    The shape treats all digits as equal and all letters as equal, so ``fibre-b`` has the shape of ``fibre-a``. Only the
+    first 2,000 names are compared.
+    """
+    from difflib import SequenceMatcher
+
+    best = 0.0
+    for candidate in islice(names, 2_000):
+        letters = SequenceMatcher(None, candidate, name, autojunk=False).ratio()
+        shapes = SequenceMatcher(None, _shape(candidate), _shape(name), autojunk=False).ratio()
+        best = max(best, letters + shapes)
+    return best
+
+
+def _shape(name: str) -> str:
+    """Replace each digit with ``9`` and each letter with ``a``."""
+    shape = []
+    for letter in name:
+        if letter.isdigit():
+            shape.append("9")
+        elif letter.isalpha():
+            shape.append("a")
+        else:
+            shape.append(letter)
+    return "".join(shape)
 
 
 def is_slip(written: str, meant: str) -> bool:

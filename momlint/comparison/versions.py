@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from difflib import SequenceMatcher
 from functools import cache
 
 from momlint.base.old_files import is_old, old_name, plain_name
+from momlint.comparison.revisions.edited_lines import LineBlock, line_blocks
 from momlint.findings import Finding, Position, Related, Span
 from momlint.lint.options import covers
 from momlint.lint.selection import CHANGE_RULES
@@ -76,15 +76,12 @@ class FileVersions:
                 comments = suppressions_of(text, _COMMENT_SIGNS)
                 yield from (_wording(old, text) for old in comments if old.line in lines or old.target in lines)
 
-    def _compare(self, file: str) -> list[tuple[bool, range, range]]:
-        """Return the blocks of a file: whether each is unchanged, and its old and new line numbers."""
+    def _compare(self, file: str) -> list[LineBlock]:
+        """Return the blocks of a file, or none if one version lacks it."""
         old, new = self.text_of(old_name(file)), self.text_of(file)
         if old is None or new is None:
             return []
-        return [
-            (tag == "equal", range(old_start + 1, old_end + 1), range(new_start + 1, new_end + 1))
-            for tag, old_start, old_end, new_start, new_end in SequenceMatcher(None, old.lines, new.lines).get_opcodes()
-        ]
+        return line_blocks(old.lines, new.lines)
 
 
 def _wording(comment: Suppression, text: Text) -> str:

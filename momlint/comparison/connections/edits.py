@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property
 from typing import NamedTuple
 
 from momlint.base.old_files import old_name
+from momlint.comparison.revisions.edited_lines import EditedLines, edited_lines
 from momlint.findings import Position, Span
 
 
@@ -22,13 +22,6 @@ class Place(NamedTuple):
     def line(self) -> tuple[str, int]:
         """Return the file and the first line."""
         return self.file, self.span.start.line
-
-
-class EditedLines(NamedTuple):
-    """The lines that only one version of a file has, by their number in that version."""
-
-    removed: Mapping[int, str]
-    added: Mapping[int, str]
 
 
 class Edits:
@@ -94,14 +87,7 @@ class Edits:
     def _compare(self, file: str) -> EditedLines:
         if file not in self.files:
             return EditedLines({}, {})
-        old, new = self._lines_of(old_name(file)), self._lines_of(file)
-        start, end, shortest = 0, 0, min(len(old), len(new))
-        while start < shortest and old[start] == new[start]:
-            start += 1
-        while end < shortest - start and old[-1 - end] == new[-1 - end]:
-            end += 1
-        old, new = old[start : len(old) - end], new[start : len(new) - end]
-        return EditedLines(_surplus(old, new, start), _surplus(new, old, start))
+        return edited_lines(self._lines_of(old_name(file)), self._lines_of(file))
 
 
 def words_in(text: str) -> set[str]:
@@ -112,12 +98,6 @@ def words_in(text: str) -> set[str]:
 def longest_word(text: str) -> str:
     """Return the word by which to search for a text."""
     return max(sorted(words_in(text)), key=len, default="")
-
-
-def _surplus(lines: Sequence[str], others: Sequence[str], skipped: int) -> dict[int, str]:
-    """Return the lines that occur more often than in the `others`. Unlike a diff, this takes linear time."""
-    surplus = Counter(lines) - Counter(others)
-    return {number: line for number, line in enumerate(lines, skipped + 1) if line in surplus}
 
 
 def _spans_of(word: str, lines: Mapping[int, str]) -> Iterator[Span]:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from difflib import SequenceMatcher
 from functools import partial
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.comparison.effects.records import Change, Location
+from momlint.comparison.revisions.edited_lines import line_blocks
 from momlint.findings import Place, Span
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.model import TopologyFile
@@ -105,9 +105,9 @@ def _unedited(at: Location, old: Text | None, new: Text | None) -> Location | No
     if old is None or new is None:
         return None
     start, end = at.span
-    for before, after, size in SequenceMatcher(None, old.lines, new.lines).get_matching_blocks():
-        if before < start.line <= before + size:
-            shift = after - before
+    for block in line_blocks(old.lines, new.lines):
+        if block.is_equal and start.line in block.old:
+            shift = block.new.start - block.old.start
             return Location(at.file, Span(start._replace(line=start.line + shift), end._replace(line=end.line + shift)))
     return None
 

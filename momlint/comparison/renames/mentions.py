@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
-from difflib import SequenceMatcher
 from typing import Final, NamedTuple
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
@@ -13,6 +12,7 @@ from momlint.comparison.renames.cues import Cue, code_cue, may_be_secret, settin
 from momlint.comparison.renames.files import is_settings, suffix_of, word_lists
 from momlint.comparison.renames.scanning import literals_in
 from momlint.comparison.renames.services import Service, with_workloads
+from momlint.comparison.revisions.edited_lines import line_blocks
 from momlint.findings import Span
 from momlint.source.decoding import Text
 
@@ -98,10 +98,10 @@ def replacements_in(file: str, old_lines: Sequence[str], new_lines: Sequence[str
     lost, gained = old_counts - new_counts, new_counts - old_counts
     if not lost or not gained:
         return
-    for tag, old_start, old_end, new_start, new_end in SequenceMatcher(None, old_lines, new_lines).get_opcodes():
-        if tag == "replace":
-            before = _by_slot(old, lost, range(old_start, old_end))
-            for slot, after in _by_slot(new, gained, range(new_start, new_end)).items():
+    for block in line_blocks(old_lines, new_lines, first=0):
+        if not block.is_equal and block.old and block.new:
+            before = _by_slot(old, lost, block.old)
+            for slot, after in _by_slot(new, gained, block.new).items():
                 if len(before[slot]) == len(after):
                     yield from map(Replacement, (mention.name for mention in before[slot]), after)
 

@@ -8,13 +8,13 @@ from functools import cached_property
 from typing import Protocol, TypeAlias
 
 from momlint.base.name_patterns import VARIABLE, Bindings, NameIndex, NamePattern, substitute
+from momlint.base.spelling import nearest
 from momlint.model.topology.sections.selector_text import (
     ATTRIBUTE,
     SelectorList,
     attribute_selector,
     has_selector_syntax,
 )
-from momlint.model.topology.validation.nearest import nearest
 
 #: The selected brokers in order, each with the values of the variables that the selector binds. Do not modify it.
 Selected: TypeAlias = Mapping[str, Bindings]

@@ -9,9 +9,9 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
-from difflib import SequenceMatcher
 from functools import cache
 
+from momlint.comparison.revisions.edited_lines import line_blocks
 from momlint.findings.change_records import FactChange
 from momlint.tools.diff.matching import RepositoryVersion
 
@@ -53,8 +53,9 @@ class FactLines:
             ["".join(line.split()).rstrip(",") for line in text] for text in (lines, _lines_of(other, counterpart))
         )
         edited = {number for number, line in enumerate(first) if line and not line.startswith(("#", "//"))}
-        for start, _, size in SequenceMatcher(None, first, second).get_matching_blocks():
-            edited.difference_update(range(start, start + size))
+        for block in line_blocks(first, second, first=0):
+            if block.is_equal:
+                edited.difference_update(block.old)
         return lines, edited
 
 

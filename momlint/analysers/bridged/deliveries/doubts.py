@@ -6,7 +6,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
-from difflib import get_close_matches
 from functools import cached_property
 from typing import Final
 
@@ -17,6 +16,7 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.base.phrasing import listed, phrase
 from momlint.base.regex import expression_in
+from momlint.base.spelling import most_alike
 from momlint.findings import Affected, Draft, RelatedDraft
 from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.stores import Cluster, Location
@@ -47,9 +47,9 @@ def _uncreated(topic: Topic, cluster: Cluster) -> Draft:
     declared = {store.name: store.location for store in cluster.stores}
     why = phrase("topic-not-created", cluster=cluster.name, hint=did_you_mean(topic.filter, [*declared]))
     help_ = "declare the topic, or correct the key; this is a fault unless an application creates it"
-    if not declared:
+    closest = most_alike(topic.filter, declared, alike=0)
+    if closest is None:
         return _about_key(topic, why, help_)
-    (closest,) = get_close_matches(topic.filter, declared, n=1, cutoff=0)
     related = RelatedDraft(topic.place.at_setting(declared[closest]), f"`{closest}` is declared here")
     return replace(_about_key(topic, why, help_), related=(related,))
 

@@ -27,10 +27,10 @@ from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.propagation.coverage import Deliveries
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
-from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.bridged.search.following import Followed, Follower
 from momlint.analysers.bridged.search.known_prefixes import certain_steps, covers
 from momlint.analysers.bridged.solver.smt_flow import Nodes, Place
+from momlint.base.components import strong_components
 from momlint.model.topology.resolved_clients import ClientEnd
 
 _UNCHANGED = Rewritten()

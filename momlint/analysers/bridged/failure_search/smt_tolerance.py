@@ -16,9 +16,9 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition, FailureModel
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, may_fail
-from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.bridged.solver.smt_flow import Nodes
 from momlint.analysers.solving.session import Every, Formula, No, SolverModel, SolverSession, Some
+from momlint.base.components import strong_components
 from momlint.base.rendering import template
 from momlint.model.topology.tolerated import ToleratedCase
 

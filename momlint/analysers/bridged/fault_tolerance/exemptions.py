@@ -20,9 +20,9 @@ from momlint.analysers.bridged.model.form import Relay, ids_on_path
 from momlint.analysers.bridged.model.requirements import Subscriber
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
-from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.cut_scenarios import CutRoutes
 from momlint.analysers.tolerance import FailureCounter
+from momlint.base.components import strong_components
 from momlint.findings import Draft, RelatedDraft
 from momlint.findings.verdict import ExemptionReason, ExemptRoute
 

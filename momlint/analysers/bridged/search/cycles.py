@@ -6,10 +6,11 @@ A state includes all loop prevention, so each cycle is a message loop.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Sequence
 
 from momlint.analysers.bridged.search.states import Group, Junction, Move, Path, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed
+from momlint.base.components import strong_components
 
 #: Once the searches for shortest cycles have visited this many states, each further component gets only one cycle.
 _MAX_VISITS = 100_000
@@ -70,40 +71,6 @@ def components(graph: StateGraph, states: Sequence[int]) -> tuple[list[list[int]
     """
     successors = _successors(graph, states)
     return strong_components(successors, states), successors
-
-
-def strong_components(successors: Mapping[int, Sequence[int]], states: Iterable[int]) -> list[list[int]]:
-    """Return the strongly connected components that `states` reach, successors first."""
-    result: list[list[int]] = []
-    # This is Tarjan's algorithm. A node is numbered by its position on the stack.
-    low: dict[int, int] = {}
-    stack: list[int] = []
-    done = len(successors)  # Higher than any position. It marks the nodes whose component is complete.
-    # The recursion is explicit: a call has the position of its node, and the successors that it has not visited.
-    calls: list[tuple[int, Iterator[int]]] = [(-1, iter(states))]
-    while calls:
-        position, pending = calls[-1]
-        for node in pending:
-            if node in low:
-                continue
-            if not successors[node]:  # Most nodes are leaves.
-                low[node] = done
-                result.append([node])
-                continue
-            low[node] = len(stack)
-            calls.append((len(stack), iter(successors[node])))
-            stack.append(node)
-            break
-        else:
-            calls.pop()
-            if position >= 0:
-                node = stack[position]
-                low[node] = min(position, *map(low.__getitem__, successors[node]))
-                if low[node] == position:
-                    result.append(stack[position:])
-                    low.update(dict.fromkeys(result[-1], done))
-                    del stack[position:]
-    return result
 
 
 def _successors(graph: StateGraph, states: Sequence[int]) -> dict[int, list[int]]:

@@ -12,7 +12,6 @@ from itertools import islice
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.search.cycles import strong_components
 from momlint.analysers.bridged.search.topic_class import Rewritten, TopicClass
 from momlint.analysers.bridged.solver.smt_flow import Nodes, unroll_hops
 from momlint.analysers.solving.limits import GaveUp
@@ -25,6 +24,7 @@ from momlint.analysers.temporal.formula import (
     TruthValue,
     VariableIn,
 )
+from momlint.base.components import strong_components
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
 

@@ -4,8 +4,8 @@ The functions take adjacency lists and sets of failed links and brokers, so they
 failures.
 
 Bridges and articulation points use lowpoints (R. Tarjan, Depth-first search and linear graph algorithms, 1972).
-Dominators use the iterative algorithm of Cooper, Harvey and Kennedy (2001). Strong bridges and strong articulation
-points come from forward and backward dominators (G. Italiano, L. Laura, F. Santaroni, 2012).
+Strong bridges and strong articulation points come from forward and backward dominators (G. Italiano, L. Laura,
+F. Santaroni, 2012).
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.overlay.arcs import is_two_way
+from momlint.base.components import strong_components
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -131,49 +132,16 @@ def strong_parts(
 
     Tarjan's algorithm numbers the components so that arcs between them lead to lower numbers.
     """
-    n, out = graph.n, graph.out
-    dead = set(down_links)
-    part = [-1] * n
-    number = [-1] * n
-    low = [0] * n
-    down = set(down_brokers)
-    parts: list[list[int]] = []
-    held: list[int] = []  # the visited brokers that have no component yet
-    count = 0
-    for start in range(n):
-        if number[start] != -1 or start in down:
-            continue
-        number[start] = low[start] = count
-        count += 1
-        held.append(start)
-        stack = [(start, iter(out[start]))]
-        while stack:
-            at, arcs = stack[-1]
-            for to, link in arcs:
-                if link in dead or to in down:
-                    continue
-                if number[to] == -1:
-                    number[to] = low[to] = count
-                    count += 1
-                    held.append(to)
-                    stack.append((to, iter(out[to])))
-                    break
-                if part[to] == -1 and number[to] < low[at]:
-                    low[at] = number[to]
-            else:
-                stack.pop()
-                if stack:
-                    up = stack[-1][0]
-                    low[up] = min(low[up], low[at])
-                if low[at] == number[at]:
-                    members = []
-                    while True:
-                        member = held.pop()
-                        part[member] = len(parts)
-                        members.append(member)
-                        if member == at:
-                            break
-                    parts.append(members)
+    dead, down = set(down_links), set(down_brokers)
+    successors = {}
+    for broker, arcs in enumerate(graph.out):
+        if broker not in down:
+            successors[broker] = [head for head, link in arcs if link not in dead and head not in down]
+    parts = [members[::-1] for members in strong_components(successors, successors)]
+    part = [-1] * graph.n
+    for number, members in enumerate(parts):
+        for member in members:
+            part[member] = number
     return part, parts
 
 
@@ -242,47 +210,11 @@ def immediate_dominators(root: int, after: Sequence[Sequence[int]]) -> list[int]
 
     ``after[v]`` lists the successors of node v. The root maps to itself, and unreachable nodes to -1.
     """
-    count = len(after)
-    number = [-1] * count
-    order: list[int] = []  # postorder
-    number[root] = 0
-    stack = [(root, iter(after[root]))]
-    while stack:
-        at, arcs = stack[-1]
-        for to in arcs:
-            if number[to] == -1:
-                number[to] = 0
-                stack.append((to, iter(after[to])))
-                break
-        else:
-            stack.pop()
-            number[at] = len(order)
-            order.append(at)
-    before: list[list[int]] = [[] for _ in range(count)]
-    for at in order:
-        for to in after[at]:
-            before[to].append(at)
-    dominator = [-1] * count
-    dominator[root] = root
-    changed = True
-    while changed:
-        changed = False
-        for at in reversed(order):
-            if at == root:
-                continue
-            common = -1
-            for other in before[at]:
-                if dominator[other] == -1:
-                    continue
-                # Climb the dominator tree from both nodes to their nearest common ancestor.
-                meet = other if common == -1 else common
-                common = other
-                while common != meet:
-                    while number[common] < number[meet]:
-                        common = dominator[common]
-                    while number[meet] < number[common]:
-                        meet = dominator[meet]
-            if dominator[at] != common:
-                dominator[at] = common
-                changed = True
-    return dominator
+    import rustworkx  # Only networks with one-way links need it.
+
+    graph: rustworkx.PyDiGraph[int, None] = rustworkx.PyDiGraph()
+    graph.add_nodes_from(range(len(after)))
+    for tail, heads in enumerate(after):
+        graph.add_edges_from_no_data([(tail, head) for head in heads])
+    dominators = {**rustworkx.immediate_dominators(graph, root), root: root}
+    return [dominators.get(node, -1) for node in range(len(after))]

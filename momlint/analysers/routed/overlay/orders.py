@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from momlint.analysers.routed.overlay.transients import Core
+from momlint.base.components import DisjointSets
 
 #: The maximum number of subsets to search per group of brokers. The search is exhaustive for up to 12 brokers.
 MAX_SETS = 4096
@@ -81,26 +82,20 @@ def precedences(cores: Iterable[Core]) -> list[Precedence]:
 
 def _components(cores: Sequence[Core]) -> Iterator[tuple[list[int], list[Core]]]:
     """Yield each sorted group of brokers that share potential loops, with those loops, by lowest broker id."""
-    parent: dict[int, int] = {}
-
-    def root(at: int) -> int:
-        while parent.setdefault(at, at) != at:
-            parent[at] = parent[parent[at]]
-            at = parent[at]
-        return at
-
+    groups: DisjointSets[int] = DisjointSets()
+    brokers: set[int] = set()
     firsts = []
     for core in cores:
         members = sorted(_members(core))
         firsts.append(members[0])
+        brokers.update(members)
         for member in members:
-            first_root, member_root = root(members[0]), root(member)
-            parent[max(first_root, member_root)] = min(first_root, member_root)
+            groups.join(members[0], member)
     parts: dict[int, tuple[list[int], list[Core]]] = {}
-    for broker in sorted(parent):
-        parts.setdefault(root(broker), ([], []))[0].append(broker)
+    for broker in sorted(brokers):
+        parts.setdefault(groups.root(broker), ([], []))[0].append(broker)
     for core, first in zip(cores, firsts, strict=True):
-        parts[root(first)][1].append(core)
+        parts[groups.root(first)][1].append(core)
     yield from parts.values()
 
 

@@ -10,6 +10,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.base.phrasing import listed, phrase, reworded
+from momlint.base.spelling import looks_like, nearest
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.brokers import BrokerResolver
@@ -17,7 +18,6 @@ from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionCon
 from momlint.model.topology.resolution.links import Links, endpoint_splits
 from momlint.model.topology.resolved import Colour, Group
 from momlint.model.topology.spellings import SCENARIO_KEYS
-from momlint.model.topology.validation.nearest import looks_like, nearest
 from momlint.model.topology.validation.validate import Path
 
 

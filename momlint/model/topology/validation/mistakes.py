@@ -9,11 +9,12 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base.phrasing import Phrase, counted, listed, phrase, reworded
+from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from momlint.model.topology.validation.corrected import corrected
-from momlint.model.topology.validation.nearest import did_you_mean, nearest
+from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
 from momlint.model.topology.validation.slots import home_of, known_fields, slot
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode

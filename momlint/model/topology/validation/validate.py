@@ -15,11 +15,11 @@ from pydantic import ValidationError
 
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
+from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place
 from momlint.model.topology.model import TopologyFile
 from momlint.model.topology.sections.forms import LANGUAGE_VERSION
 from momlint.model.topology.spellings import SCENARIO_PATHS, SECTION_OF_BROKER_KEY, section_name
-from momlint.model.topology.validation.nearest import nearest
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape, to_plain
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.nodes import GeneratedMapping

@@ -12,6 +12,7 @@ from functools import cache, lru_cache
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import joined, phrase
+from momlint.base.spelling import most_alike
 from momlint.base.versions import Version, parse_version
 from momlint.findings import Fix, Problem
 from momlint.model.facts.stores import Location
@@ -91,11 +92,9 @@ def _description(value_type: ValueType) -> str:
 
 def nearest_name(key: str, names: Iterable[str], likeness: float = 0.8) -> str | None:
     """Return the name that is most like `key`, if any is similar. A ``*`` in a name takes that part from `key`."""
-    from difflib import get_close_matches
-
     candidates = {_filled(name, key).lower(): _filled(name, key) for name in names}
-    similar = get_close_matches(key[:_LONGEST_NAME].lower(), candidates, 1, likeness)
-    return candidates[similar[0]] if similar else None
+    similar = most_alike(key[:_LONGEST_NAME].lower(), candidates, likeness)
+    return None if similar is None else candidates[similar]
 
 
 def misspelt_name(key: str, names: Iterable[str]) -> str | None:

@@ -8,6 +8,7 @@ from itertools import permutations
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.base.spelling import most_alike
 from momlint.findings import Severity
 from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Node
@@ -224,18 +225,16 @@ class _Reader(FlowReader):
 
     def report_misspellings(self, clusters: dict[str, Token]) -> None:
         """Report keys that resemble a routing setting. Kafka has hundreds of other settings, which are ignored."""
-        from difflib import get_close_matches
-
         reported = 0
         for key, setting in list(self.settings.items())[:2000]:
             _, arrow, rest = key.partition("->")
             name = rest[len(self.flow_of("", rest, clusters)[1]) + 1 :] if arrow else key
             if len(name) > 40 or support_of("mm2").find("flow", name):
                 continue
-            near = get_close_matches(name, _ROUTING_KEYS if arrow else _ROUTING_KEYS[:-1], 1, 0.85)
+            near = most_alike(name, _ROUTING_KEYS if arrow else _ROUTING_KEYS[:-1], alike=0.85)
             if near and reported < _MAX_NOTES:
                 reported += 1
-                self.report_misspelling(setting.key, near[0])
+                self.report_misspelling(setting.key, near)
 
     def report_misspelling(self, key: Token, meant: str) -> None:
         """Report an unknown key. No Kafka version reads a quoted key, so that one is reported as unused."""

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
-from difflib import get_close_matches
 from typing import Final
 
 from momlint.base.compound_names import misspells
 from momlint.base.phrasing import phrase
-from momlint.base.spelling import closest
+from momlint.base.spelling import closest, most_alike
 from momlint.findings import ProvedStatement, Related, Severity
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
@@ -176,4 +175,4 @@ def similar_name(name: str, declared: Collection[str]) -> str | None:
         return re.findall(r"[0-9]+|[\W_][A-Za-z]{1,2}$", text)
 
     candidates = [other[:255] for other in declared if abs(len(other) - len(name)) <= 1 and marks(other) == marks(name)]
-    return next(iter(get_close_matches(name[:255], candidates, cutoff=0.83)), None)
+    return most_alike(name[:255], candidates, alike=0.83)

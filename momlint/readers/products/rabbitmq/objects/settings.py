@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from difflib import get_close_matches
 from typing import Final
 
 from momlint.base.phrasing import listed, phrase
+from momlint.base.spelling import most_alike
 from momlint.findings import Related, Severity
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
@@ -52,7 +52,7 @@ class SettingChecks:
         if name.startswith(_COMMENTS) and section not in ("policy definitions", "upstreams", "shovels"):
             return False
         modelled = [key for key, setting in self._support.sections[section].items() if setting.status == "modelled"]
-        return not section.endswith("arguments") or bool(get_close_matches(name[:80], modelled, cutoff=0.85))
+        return not section.endswith("arguments") or most_alike(name[:80], modelled, alike=0.85) is not None
 
     def policy(self, definition: JsonObject) -> bool:
         """Check the definition of a policy, and return False if every version refuses it."""
