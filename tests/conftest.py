@@ -74,6 +74,19 @@ def pytest_collection_modifyitems(config, items):
             item.add_marker(pytest.mark.xdist_group(_group_of(item)))
 
 
+def pytest_terminal_summary(terminalreporter, config):
+    """Add the slowest files to ``--durations``. Many quick cases can cost more than one slow test."""
+    if config.option.durations is None:
+        return
+    seconds = Counter()
+    for report in itertools.chain.from_iterable(terminalreporter.stats.values()):
+        if isinstance(report, pytest.TestReport):
+            seconds[report.fspath] += report.duration
+    terminalreporter.write_sep("=", f"slowest files, of {seconds.total():.0f}s in all")
+    for file, duration in seconds.most_common(config.option.durations or None):
+        terminalreporter.write_line(f"{duration:.2f}s {file}")
+
+
 def _group_of(item: pytest.Function) -> str:
     """Return the group of a test for ``--dist loadgroup``. By default, the tests of a file stay together."""
     for fixture, group in FIXTURE_GROUPS.items():
