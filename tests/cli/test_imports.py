@@ -69,7 +69,7 @@ def test_kafka_with_two_clients_loads_at_most_440_modules_and_no_other_reader(tm
     assert len(own) <= 440
     # Discovery needs the description of each product: its package, its `Packaging` and its link signatures.
     folders = (
-        name.split(".", 3)[2:] for name in own if name.startswith("momlint.readers.products.") and name.count(".") > 2
+        name.split(".", 4)[3:] for name in own if name.startswith("momlint.readers.products.") and name.count(".") > 3
     )
     others = {module for folder, module in folders if folder not in ("kafka", "applications", "catalogues")}
     assert others == {"packaging", "packaging.signatures"}

@@ -78,8 +78,8 @@ WITH_ARITHMETIC_OF_THEIR_OWN = {
     # sequence numbers that wrap, and ends of an interface
     "analysers/routed/flooding/explore.py",
     "analysers/routed/flooding/reporting.py",
-    "workers/parts.py",
-    "workers/simulations.py",
+    "run/workers/parts.py",
+    "run/workers/simulations.py",
 }
 
 
@@ -98,7 +98,7 @@ def _packs_or_splits(node: ast.AST) -> bool:
 @pytest.mark.slow
 def test_no_other_module_packs_or_splits() -> None:
     found = {}
-    for file in sorted(PACKAGE.glob("analysers/routed/**/*.py")) + sorted(PACKAGE.glob("workers/*.py")):
+    for file in sorted(PACKAGE.glob("analysers/routed/**/*.py")) + sorted(PACKAGE.glob("run/workers/*.py")):
         name = file.relative_to(PACKAGE).as_posix()
         if name not in WITH_ARITHMETIC_OF_THEIR_OWN:
             tree = ast.parse(file.read_text(encoding="utf-8"))

@@ -22,7 +22,7 @@ from tests.support.repositories import check, write
 LAUNCHES = """docker run --name a --net n -p 1:2 -e A=b --env-file e -v $PWD/a.conf:/a.conf --link b:c nats -c /a.conf
 echo port: 1 > b.conf; nats-server -c=b.conf --routes nats://a & ssh -p 1 h "mosquitto -c b.conf"; scp b.conf h:/x
 kubectl -n a exec p -- sh -c 'rabbitmqctl import_definitions /x'; if probe; then echo a >> b.conf; exit; fi"""
-FILES = sorted([*TESTS.glob("brokers/setup_scripts/*"), *TESTS.glob("inputs/repositories/*-script/*/*.sh")])
+FILES = sorted([*TESTS.glob("brokers/setup_scripts/*"), *TESTS.glob("readers/inputs/repositories/*-script/*/*.sh")])
 SEEDS = [re.findall(r"(?s)\w+|.", script) for script in (*CASES, *[LAUNCHES] * 4, *map(Path.read_text, FILES))]
 TOKENS = [*sorted({token for seed in SEEDS for token in seed}), " $X ", '""', "$(x)", "\0", "²", "\r", "\ue000", "-1"]
 COMPOSE = "services: {a: {image: eclipse-mosquitto, entrypoint: /in/a.sh, volumes: ['.:/in']}}"
