@@ -107,18 +107,36 @@ class SolverCheck(enum.StrEnum):
     SEARCH = "search"
 
 
+class Trusted(enum.StrEnum):
+    """Work of the graph engine that the SMT solver took as given. The solver cannot detect a bug in it."""
+
+    #: The next hops or the paths of the messages, and their ends after failover.
+    PATHS = "paths"
+    #: A network in which some brokers or topics stand for others.
+    REDUCED_NETWORK = "reduced-network"
+    #: A selection of the tolerated failures.
+    SELECTED_FAILURES = "selected-failures"
+
+
 class Credit(NamedTuple):
     """The engines that checked a query or a property, and the part of the SMT solver in that."""
 
     engines: tuple[str, ...] = ()
     solver: SolverCheck = SolverCheck.NONE
+    trusted: tuple[Trusted, ...] = ()
+
+    def trusting(self, *work: Trusted) -> Credit:
+        """Return this credit with more work that the solver took as given. Without the solver, nothing changes."""
+        if self.solver is SolverCheck.NONE:
+            return self
+        return self._replace(trusted=tuple(sorted({*self.trusted, *work})))
 
     def joined(self, other: Credit) -> Credit:
         """Return the credit for a result that needs both parts."""
         solver = min(self.solver, other.solver, key=list(SolverCheck).index)
         if solver is SolverCheck.NONE and self.solver is not other.solver:
             solver = SolverCheck.PARTIAL
-        return Credit(tuple(sorted({*self.engines, *other.engines})), solver)
+        return Credit(tuple(sorted({*self.engines, *other.engines})), solver, self.trusted).trusting(*other.trusted)
 
 
 def add_credit(by_property: dict[Property, Credit], names: Iterable[Property], credit: Credit) -> None:
@@ -147,6 +165,7 @@ class PropertyState(NamedTuple):
     findings: tuple[Evidence, ...] = ()
     engines: tuple[str, ...] = ()
     solver: SolverCheck = SolverCheck.NONE
+    trusted: tuple[Trusted, ...] = ()
 
 
 #: The keys of an entry of ``topics`` that can list a client.

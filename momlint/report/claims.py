@@ -12,6 +12,7 @@ from momlint.findings.verdict import (
     Property,
     SolverCheck,
     State,
+    Trusted,
     Verdict,
 )
 from momlint.report.assumptions import (
@@ -26,6 +27,12 @@ NO_LOOPS_OR_DUPLICATES: Final = "no message loops and no duplicates"
 
 #: The verdict's names for the engines, apart from the SMT solver.
 _ENGINES: Final = {"graph": "graph search", "ctl": "CTL model checking", "nusmv": "NuSMV"}
+#: The verdict's names for the work that the SMT solver took as given.
+_TRUSTED: Final = {
+    Trusted.PATHS: "the graph engine's paths",
+    Trusted.REDUCED_NETWORK: "a reduced network",
+    Trusted.SELECTED_FAILURES: "a selection of failures",
+}
 #: The verdict names this many queries that a second engine did not confirm.
 _MAX_UNCONFIRMED: Final = 5
 #: Further claims share a line up to this many characters.
@@ -230,7 +237,7 @@ def _methods(proof: Proof, verdict: Verdict) -> Iterator[str]:
     names = {engine: _ENGINES.get(engine, proof.solver) for engine in proof.engines}
     if proof.decided_twice:
         solvers = dict.fromkeys(name for engine, name in names.items() if engine not in ("graph", "ctl"))
-        yield f"{joined([*solvers])} confirmed {_confirmed_extent(proof, verdict)}."
+        yield f"{joined([*solvers])} confirmed {_confirmed_extent(proof, verdict)}{_reliance(verdict)}."
     elif names:
         yield f"Checked by {joined([*dict.fromkeys(names.values())])}."
     if len(names) > 1 and (unconfirmed := [*dict.fromkeys(proof.unconfirmed)]):
@@ -239,16 +246,26 @@ def _methods(proof: Proof, verdict: Verdict) -> Iterator[str]:
 
 
 def _confirmed_extent(proof: Proof, verdict: Verdict) -> str:
-    """Describe what the second engine confirmed, and where it only checked a witness."""
+    """Describe how much of the result the second engine confirmed."""
     names: dict[SolverCheck, list[str]] = {check: [] for check in SolverCheck}
     for entry in verdict.properties:
         check = SolverCheck.SEARCH if "nusmv" in entry.engines else entry.solver
         names[check].append(entry.name.replace("-", " "))
-    unconfirmed, witnessed = names[SolverCheck.NONE], names[SolverCheck.WITNESS]
-    if names[SolverCheck.PARTIAL] or not (witnessed or names[SolverCheck.SEARCH]):
+    if names[SolverCheck.PARTIAL] or not (names[SolverCheck.WITNESS] or names[SolverCheck.SEARCH]):
         return "part of the result"
-    if unconfirmed:
-        extent = f"all but {joined(unconfirmed)}"
-    else:
-        extent = "the result" if proof.decided_twice == proof.questions else "part of the result"
-    return f"{extent}, but only checked a witness of {joined(witnessed)}" if witnessed else extent
+    if names[SolverCheck.NONE]:
+        return f"all but {joined(names[SolverCheck.NONE])}"
+    return "the result" if proof.decided_twice == proof.questions else "part of the result"
+
+
+def _reliance(verdict: Verdict) -> str:
+    """Return a clause about the work that the solver took as given, or an empty string."""
+    solved = [entry for entry in verdict.properties if entry.solver is not SolverCheck.NONE]
+    nouns_by_scope: dict[str, list[str]] = {}
+    for work, noun in _TRUSTED.items():
+        names = [entry.name.replace("-", " ") for entry in solved if work in entry.trusted]
+        if names:
+            scope = f" for {joined(names)}" if len(names) < len(solved) else ""
+            nouns_by_scope.setdefault(scope, []).append(noun)
+    clauses = [f"on {joined(nouns)}{scope}" for scope, nouns in nouns_by_scope.items()]
+    return f", but relied {', and '.join(clauses)}" if clauses else ""

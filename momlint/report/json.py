@@ -92,6 +92,7 @@ def _property_object(checked: PropertyState) -> dict[str, Any]:
         "findings": [_evidence_object(evidence) for evidence in checked.findings],
         "engines": list(checked.engines),
         **({} if checked.solver is SolverCheck.NONE else {"solver": checked.solver.value}),
+        **({"trusted": [work.value for work in checked.trusted]} if checked.trusted else {}),
     }
 
 

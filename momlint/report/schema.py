@@ -15,7 +15,7 @@ from momlint.findings.change_records import (
     FactKind,
     FactType,
 )
-from momlint.findings.verdict import Condition, Omission, Property, SolverCheck, Standing, State, Status
+from momlint.findings.verdict import Condition, Omission, Property, SolverCheck, Standing, State, Status, Trusted
 from momlint.report.json import VERSION
 from momlint.report.schema_parts import (
     BOOLEAN,
@@ -102,12 +102,13 @@ def _verdict() -> dict[str, Any]:
     client = object_of({"name": TEXT, "role": {"enum": ["publishers", "subscribers", "never"]}, "assumed": TEXTS})
     by_outcome = object_of({}, {outcome.value: POSITIVE for outcome in WorkloadOutcome})
     solver_checks = [check.value for check in SolverCheck if check is not SolverCheck.NONE]
+    credit = {"solver": {"enum": solver_checks}, "trusted": list_of({"enum": [work.value for work in Trusted]})}
     checked = {"name": name, "state": state, "findings": findings, "engines": TEXTS}
     entry = object_of(requirement, {"clients": list_of(client)})
     return object_of(
         {
             "status": {"enum": [status.value for status in Status]},
-            "properties": list_of(object_of(checked, {"solver": {"enum": solver_checks}})),
+            "properties": list_of(object_of(checked, credit)),
             "requirement_counts": object_of(dict.fromkeys(state["enum"], COUNT)),
             "requirements": {**list_of(entry), "description": "One item for each entry of `topics`."},
             "assumptions": list_of(object_of({"condition": TEXT, "links": COUNT})),

@@ -27,7 +27,7 @@ from momlint.analysers.routed.requests import (
 )
 from momlint.base.clock import cpu_seconds, limited
 from momlint.base.phrasing import phrase
-from momlint.findings.verdict import Credit, Property, SolverCheck, add_credit
+from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted, add_credit
 
 if TYPE_CHECKING:
     import numpy as np
@@ -317,7 +317,7 @@ class QueryRunner:
         if self.engine == "smt" and second.credit.solver is SolverCheck.SEARCH:
             engines = second.credit.engines
         self.engines_used.update(engines)
-        add_credit(self.credits, request.properties, Credit(engines, second.credit.solver))
+        add_credit(self.credits, request.properties, second.credit._replace(engines=engines))
         if isinstance(second.difference, QueryUndecided):
             if self.engine == "smt":
                 self.undecided.append((request.subject, second.difference.reason))
@@ -336,14 +336,15 @@ class QueryRunner:
         seconds = max(min(seconds, deadline - cpu_seconds()), 0)
         engine = self._smt(seconds, self._witnesses() if self.engine == "auto" else None)
         self.engines_used.add(engine.name)
+        by_witness = Credit((engine.name,), SolverCheck.WITNESS).trusting(Trusted.PATHS)
         try:
             second = in_time(engine.name, seconds, lambda: request.decided_by(engine, answer))
         except WrongWitness as refusal:
-            return _SecondAnswer(str(refusal), Credit((engine.name,), SolverCheck.WITNESS))
+            return _SecondAnswer(str(refusal), by_witness)
         if isinstance(second, QueryUndecided):
             return _SecondAnswer(second, Credit())
-        solver = SolverCheck.WITNESS if engine.has_used_witness else SolverCheck.SEARCH
-        return _SecondAnswer(request.difference(answer, second), Credit((engine.name,), solver))
+        credit = by_witness if engine.has_used_witness else Credit((engine.name,), SolverCheck.SEARCH)
+        return _SecondAnswer(request.difference(answer, second), credit)
 
     def witness_solver(self) -> SmtEngine | None:
         """Return an engine for the witness of the budgets, or None if `settle` will not ask for one."""
