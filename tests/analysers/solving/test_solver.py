@@ -50,7 +50,10 @@ def test_the_report_names_the_solver(run: Run, topologies: str, tmp_path: Path) 
     file = str(next(Path(topologies).rglob("00000.mom.yaml")))
     for options, said in (
         (("--engine", "smt", "--solver", "cvc5"), "Checked by cvc5."),
-        (("--solver", "bitwuzla"), "bitwuzla confirmed the result, but relied on the graph engine's paths for budgets."),
+        (
+            ("--solver", "bitwuzla"),
+            "bitwuzla confirmed the result, but relied on the graph engine's paths for budgets.",
+        ),
         (("--engine", "smt", "--solver", "z3"), "Checked by z3."),
     ):
         assert said in verdict_in(run("check", file, *options).out)

@@ -22,7 +22,7 @@ from tests.support.budget import examples
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
-CREDITS = ("engines", "solver", "confirmed")
+CREDITS = ("engines", "solver", "trusted", "confirmed")
 
 
 def report_of(run, *options):
