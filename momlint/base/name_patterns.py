@@ -22,6 +22,8 @@ _WILDCARD = re.compile(r"\*+|\{([A-Za-z_]\w*)\}")
 _MAX_FRAGMENT = 12
 #: It is faster to test this many names than to narrow them down.
 _FEW = 16
+#: The most readings of one name that `NamePattern.readings` returns.
+MAX_READINGS = 256
 
 
 def substitute(text: str, bindings: Bindings) -> str:
@@ -79,6 +81,22 @@ class NamePattern(NamedTuple):
                     return None
         return values
 
+    def readings(self, name: str) -> list[dict[str, str]]:
+        """Return the different values with which a name matches, the shortest first, up to `MAX_READINGS`."""
+        if not name.startswith(self.literals[0]):
+            return []
+        # The values so far, by the position at which the next wildcard starts.
+        partial: dict[int, list[dict[str, str]]] = {len(self.literals[0]): [{}]}
+        for variable, literal in zip(self.wildcards, self.literals[1:], strict=True):
+            extended: dict[int, list[dict[str, str]]] = {}
+            for start, earlier in sorted(partial.items()):
+                end = name.find(literal, start + 1 if variable else start)
+                while end >= 0 and not (variable and "/" in name[start:end]):
+                    _extend(extended.setdefault(end + len(literal), []), earlier, variable, name[start:end])
+                    end = name.find(literal, end + 1)
+            partial = extended
+        return partial.get(len(name), [])
+
     def _literal_starts(self, name: str) -> list[int] | None:
         """Return the leftmost position of each literal. The name must have the first and the last literal.
 
@@ -104,6 +122,18 @@ class NamePattern(NamedTuple):
                 number -= 1
                 starts[number] = slash + 1 - len(literals[number])
         return starts
+
+
+def _extend(readings: list[dict[str, str]], earlier: Iterable[dict[str, str]], variable: str | None, text: str) -> None:
+    """Add each of the `earlier` readings to `readings`, with `text` as the value of the next wildcard."""
+    for values in earlier:
+        if len(readings) >= MAX_READINGS:
+            return
+        if variable is not None and values.get(variable, text) != text:
+            continue
+        reading = values if variable is None else {**values, variable: text}
+        if reading not in readings:
+            readings.append(reading)
 
 
 class NameIndex:

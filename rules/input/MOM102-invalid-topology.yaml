@@ -17,6 +17,8 @@ verdict:
       unaffected: The file is checked as if it had the key.
     range-in-name:
       unaffected: The name is checked as one broker.
+    mistyped-range:
+      unaffected: The value is checked as it is written.
 why: >-
   If momlint ignored a misspelt key or an invalid value, the setting would never be checked.
 remedy: >-

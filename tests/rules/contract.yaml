@@ -7,10 +7,13 @@ MOM106: E self-link
 MOM107: E unrendered-template
 MOM108: E unknown-link
 MOM109: W unused-suppression
+MOM110: W ambiguous-variable
+MOM111: W unshared-variable
 MOM201: W topic-without-subscriber
 MOM202: W topic-without-publisher
 MOM203: W isolated-broker
 MOM204: W partitioned-overlay
+MOM205: W empty-requirement
 MOM301: E unreachable-subscriber
 MOM302: E forwarding-loop
 MOM303: E black-hole

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Protocol, TypeAlias
+from typing import NamedTuple, Protocol, TypeAlias
 
 from momlint.base.name_patterns import VARIABLE, Bindings, NameIndex, NamePattern, substitute
 from momlint.base.spelling import nearest
+from momlint.model.topology.declared_values import DeclaredValues
 from momlint.model.topology.sections.selector_text import (
     ATTRIBUTE,
     SelectorList,
@@ -16,8 +17,9 @@ from momlint.model.topology.sections.selector_text import (
     has_selector_syntax,
 )
 
-#: The selected brokers in order, each with the values of the variables that the selector binds. Do not modify it.
-Selected: TypeAlias = Mapping[str, Bindings]
+#: The selected brokers in order, each with the values of the variables that the selector binds. A broker has several
+#: sets of values if several of its tags match. Do not modify it.
+Selected: TypeAlias = Mapping[str, Sequence[Bindings]]
 #: A run of letters in a name.
 _WORD = re.compile(r"[^\W\d_]+")
 
@@ -31,12 +33,22 @@ class Attributes(Protocol):
     def tags(self) -> Sequence[str] | None: ...
 
 
+class _Match(NamedTuple):
+    """A broker whose name, site or tag is `text`, and the `values` with which it matches a `pattern`."""
+
+    broker: str
+    text: str
+    pattern: str
+    values: Bindings
+
+
 class BrokerIndex:
     """The brokers of a topology in the order of ``brokers``, each with its attributes if it has any."""
 
-    def __init__(self, brokers: Mapping[str, Attributes | None]) -> None:
+    def __init__(self, brokers: Mapping[str, Attributes | None], declared: DeclaredValues | None = None) -> None:
         self.brokers = brokers
-        self._selected: dict[tuple[str, NamePattern], Selected] = {}
+        self.declared = declared or DeclaredValues({})
+        self._selected: dict[tuple[str, tuple[tuple[str, str], ...]], Selected] = {}
 
     def is_selector(self, text: str) -> bool:
         """Return whether a text is more than a name. A declared name is never a pattern."""
@@ -50,16 +62,41 @@ class BrokerIndex:
         """Return the brokers of one selector, which is not a `SelectorList`."""
         name = selector if selector in self.brokers else substitute(selector, bindings)
         if name in self.brokers:
-            return {name: {}}
+            return {name: [{}]}
+        bound = {variable: bindings[variable] for variable in VARIABLE.findall(selector) if variable in bindings}
+        cache_key = selector, tuple(bound.items())
+        if cache_key not in self._selected:
+            selected: dict[str, list[Bindings]] = {}
+            for broker, _, _, values in self._matches(selector, bound):
+                if values not in selected.setdefault(broker, []):
+                    selected[broker].append(values)
+            self._selected[cache_key] = {broker: selected[broker] for broker in self.in_order(selected)}
+        return self._selected[cache_key]
+
+    def open_readings(self, selector: str, bindings: Bindings) -> Iterator[tuple[str, list[Bindings]]]:
+        """Yield each name, site or tag that a selector can read in several ways, with these readings."""
+        selected = self.select(selector, bindings)
+        if all(row.items() <= self.declared.of(broker).items() for broker, rows in selected.items() for row in rows):
+            return
+        for broker, text, pattern, _ in self._matches(selector, bindings):
+            readings = self.declared.readings(broker, text, pattern, bindings)
+            if len(readings) > 1:
+                yield text, readings
+
+    def _matches(self, selector: str, bound: Bindings) -> Iterator[_Match]:
+        """Yield a match for each name, site or tag of a broker that fits the selector."""
         attribute = ATTRIBUTE.fullmatch(selector)
-        key, text = (attribute[1], attribute[2]) if attribute else ("name", selector)
-        pattern = NamePattern.parse(text, bindings)
-        if (key, pattern) not in self._selected:
-            if attribute:
-                self._selected[key, pattern] = self._by_attribute(key, pattern)
-            else:
-                self._selected[key, pattern] = self._names.matches(pattern) if pattern.wildcards else {}
-        return self._selected[key, pattern]
+        pattern = attribute[2] if attribute else selector
+        brokers_by_text, texts = self._attributes[attribute[1]] if attribute else ({}, self._names)
+        parsed = NamePattern.parse(pattern, bound)
+        if not (attribute or parsed.wildcards):
+            return
+        for text, shortest in texts.matches(parsed).items():
+            brokers = brokers_by_text[text] if attribute else [text]
+            for broker in brokers:
+                values = self.declared.reading(broker, text, pattern, bound, shortest)
+                if values is not None:
+                    yield _Match(broker, text, pattern, values)
 
     def advice_for(self, written: str, bindings: Bindings) -> str:
         """Return the help for a selector that matches nothing."""
@@ -101,14 +138,6 @@ class BrokerIndex:
     def in_order(self, names: Iterable[str]) -> list[str]:
         """Sort names in the order of ``brokers``."""
         return sorted(names, key=self._positions.__getitem__)
-
-    def _by_attribute(self, key: str, pattern: NamePattern) -> Selected:
-        brokers_by_value, values = self._attributes[key]
-        selected: dict[str, Bindings] = {}
-        for value, bindings in values.matches(pattern).items():
-            for broker in brokers_by_value[value]:
-                selected.setdefault(broker, bindings)
-        return {broker: selected[broker] for broker in self.in_order(selected)}
 
     @cached_property
     def _names(self) -> NameIndex:

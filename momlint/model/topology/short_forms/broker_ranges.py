@@ -9,11 +9,11 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import TYPE_CHECKING
 
-from momlint.base.name_patterns import VARIABLE
+from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.sections.forms import RANGE
@@ -27,6 +27,9 @@ if TYPE_CHECKING:
 
 #: The most brokers that the ``for_each`` entries of one topology may declare.
 MAX_BROKERS = 100_000
+#: Two numbers with something between them that other languages or prose use for a range.
+_MISTYPED_RANGE = re.compile(r"(\d{1,15})\s*(?:\.{2,}[=<]?|-+|[:~\u2013\u2014\u2026]|to)\s*(\d{1,15})")
+_LETTER_RANGE = re.compile(r"\w+\s*\.{2,}\s*\w+")
 
 
 class BrokerExpander:
@@ -55,6 +58,7 @@ class BrokerExpander:
                 elif mistake := self._mistake(key, entry.for_each, place):
                     self._reject(mistake)
                 else:
+                    checked.drafts += _mistyped_ranges(entry.for_each, place)
                     brokers.update(self._brokers(key, entry, place))
             if checked.model is not None and section:
                 checked.model.brokers = brokers
@@ -95,6 +99,7 @@ class BrokerExpander:
         # Brokers share their attributes if these use the same values.
         attributes: dict[tuple[str | None, ...], BrokerEntry] = {}
         brokers: dict[str, BrokerEntry] = {}
+        declared_values: dict[str, dict[str, str]] = {}
         # The parts of the name alternate between literal text and variables.
         parts = VARIABLE.split(key)
         in_name = parts[1::2]
@@ -107,8 +112,10 @@ class BrokerExpander:
                 return {}
             used_values = tuple(map(bindings.get, used))
             if used_values not in attributes:
-                attributes[used_values] = substituted(template, bindings)
+                attributes[used_values] = _attributes(template, bindings)
             brokers[name] = attributes[used_values]
+            declared_values[name] = bindings
+        self._documents[place.document].declared_values.update(declared_values)
         self._record(brokers, place)
         return brokers
 
@@ -131,6 +138,31 @@ class BrokerExpander:
         checked = self._documents[draft.place.document]
         checked.drafts.append(draft)
         checked.lost.update(("brokers", "links"))
+
+
+def _attributes(template: BrokerEntry, bindings: Bindings) -> BrokerEntry:
+    """Return the attributes of one broker. A pattern in ``neighbours`` keeps its variables, to select by value."""
+    entry = substituted(template, bindings)
+    if not template.neighbours:
+        return entry
+    neighbours = [item if "*" in item else substitute(item, bindings) for item in template.neighbours]
+    return changed(entry, neighbours=neighbours)
+
+
+def _mistyped_ranges(variables: Mapping[str, str | list[str]], place: Place) -> Iterator[Draft]:
+    """Warn of each list whose only value looks like a range, such as ``[01-40]``."""
+    for name, values in variables.items():
+        if not isinstance(values, list) or len(values) != 1:
+            continue
+        numbers = _MISTYPED_RANGE.fullmatch(values[0])
+        if numbers and int(numbers[1]) < int(numbers[2]):
+            help_ = f"write `{name}: {numbers[1]}..{numbers[2]}` for a range"
+        elif _LETTER_RANGE.fullmatch(values[0]):
+            help_ = "list each value, because a range takes only ascending numbers"
+        else:
+            continue
+        at = Place(place.document, (*place.path, "for_each", name))
+        yield Draft("MOM102", at, phrase("mistyped-range", name=name, value=values[0]), help_, warned=True)
 
 
 def _numbers(text: str) -> range:

@@ -12,7 +12,7 @@ from pydantic import BaseModel
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.model.topology.sections.selector_text import SelectorList
+from momlint.model.topology.sections.selector_text import ATTRIBUTE, SelectorList
 from momlint.model.topology.selectors import BrokerIndex, Selected
 from momlint.model.topology.short_forms.origins import Match, Origins
 from momlint.model.topology.validation.validate import Path, ValidatedDocument, changed
@@ -119,12 +119,16 @@ class Expansion:
         A name that is not declared selects itself if resolution has a better message for it, or may know it.
         """
         if isinstance(selector, SelectorList):
-            union: dict[str, Bindings] = {}
+            union: dict[str, Sequence[Bindings]] = {}
             for index, item in enumerate(selector.items):
                 selected = self.select(item, bindings, self.place(*place.path, index))
                 if selected is None:
                     return None
-                union = {**selected, **union}
+                for name, rows in selected.items():
+                    if name not in union:
+                        union[name] = rows
+                    elif ATTRIBUTE.fullmatch(item):
+                        union[name] = [*union[name], *(row for row in rows if row and row not in union[name])]
             unknown = [name for name in union if name not in self.brokers.brokers]
             return {name: union[name] for name in (*self.brokers.in_order(union.keys() - unknown), *unknown)}
         selected = self.brokers.select(selector, bindings)
@@ -132,7 +136,7 @@ class Expansion:
             return selected
         name = substitute(selector, bindings)
         if self.brokers.is_name(selector, bindings) and (name == selector or not self.knows_all_names):
-            return {name: {}}
+            return {name: [{}]}
         self.report_unmatched(selector, bindings, place)
         return None
 
@@ -153,6 +157,10 @@ class Expansion:
         if (place, code) not in self._reported:
             self._reported.add((place, code))
             self.checked.drafts.append(Draft(code, place, message, help_, warned=warned))
+
+    def has_finding(self, path: Path) -> bool:
+        """Return whether the latest finding is in the written entry at `path`, which has just been expanded."""
+        return any(draft.place.path[: len(path)] == path for draft in self.checked.drafts[-1:])
 
     def warn_of_unbound(self, entry: object, bound: Sequence[str], place: Place) -> None:
         """Warn of a variable that is left in an entry which binds others, because it is probably misspelt."""

@@ -6,12 +6,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from itertools import product
 from typing import TYPE_CHECKING
 
 from momlint.base.name_patterns import Bindings
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
+from momlint.model.topology.empty_requirements import empty_requirement
 from momlint.model.topology.short_forms.expansion import Expansion
+from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.takeover import ROLES, target_names
 from momlint.model.topology.validation.validate import Path, changed
 
@@ -21,16 +24,27 @@ if TYPE_CHECKING:
 _TAKEOVER = ("failures", "takeover")
 
 
-def failover_targets(
-    expansion: Expansion, selectors: str | Sequence[str], failed: str | None, bindings: Bindings, path: Path
-) -> dict[str, int] | None:
-    """Return the targets at `path` with their source indices, without the `failed` broker. A mistake gives None."""
+def _items(expansion: Expansion, selectors: str | Sequence[str], path: Path) -> list[tuple[int, str, Place]]:
+    """Return the source index, the text and the place of each selector at `path`."""
     if isinstance(selectors, str):
-        items = [(0, selectors, Place(expansion.number, path, "value"))]
-    else:
-        items = [(index, item, expansion.place(*path, index)) for index, item in expansion.indexed(path, selectors)]
+        return [(0, selectors, Place(expansion.number, path, "value"))]
+    return [(index, item, expansion.place(*path, index)) for index, item in expansion.indexed(path, selectors)]
+
+
+def target_sides(expansion: Expansion, selectors: str | Sequence[str], path: Path) -> list[Side]:
+    """Return the failover targets at `path` as sides of their entry. Call it before the list is expanded."""
+    return [Side(item, place, "targets", selects_others=True) for _, item, place in _items(expansion, selectors, path)]
+
+
+def failover_targets(
+    expansion: Expansion, selectors: str | Sequence[str], failed: str | None, rows: Sequence[Bindings], path: Path
+) -> dict[str, int] | None:
+    """Return the targets at `path` for all `rows` with their source indices, without the `failed` broker.
+
+    A mistake gives None.
+    """
     targets: dict[str, int] = {}
-    for index, selector, place in items:
+    for (index, selector, place), bindings in product(_items(expansion, selectors, path), rows):
         selected = expansion.select(selector, bindings, place)
         if selected is None or not expansion.fits(len(selected), expansion.place(*path)):
             return None
@@ -50,7 +64,7 @@ def expand_among(expansion: Expansion) -> None:
             cases.append(case)
             continue
         path = (*case_path, "among")
-        selected = failover_targets(expansion, case.among, None, {}, path)
+        selected = failover_targets(expansion, case.among, None, [{}], path)
         if selected is None:
             expansion.checked.incomplete.add("failures.tolerate")
         expansion.set_positions(path, list((selected or {}).values()), path)
@@ -83,7 +97,9 @@ def expand_takeover(expansion: Expansion, exact_keys: Collection[str], patterns:
         place = expansion.place(*_TAKEOVER, key).key
         selected = expansion.select(key, {}, place)
         is_whole = selected is not None
-        for broker, bindings in (selected or {}).items():
+        sides = [Side(key, place, "key"), *_takeover_sides(expansion, entry, place.path)]
+        has_targets: list[bool] = []
+        for broker, rows in (selected or {}).items():
             if is_pattern and broker in exact_keys:
                 continue
             if is_pattern and broker in patterns:
@@ -91,32 +107,44 @@ def expand_takeover(expansion: Expansion, exact_keys: Collection[str], patterns:
                 is_whole = False
                 continue
             patterns[broker] = key
-            targets = _entry(expansion, entry, broker, bindings, (*_TAKEOVER, key), (*_TAKEOVER, broker))
+            targets = _entry(expansion, entry, broker, rows, (*_TAKEOVER, key), (*_TAKEOVER, broker))
             if targets is None:
                 is_whole = False
                 break
+            has_targets.append(bool(targets))
             if targets:
                 takeover[broker] = targets
                 if is_pattern:
                     expansion.add_match((*_TAKEOVER, broker), (*_TAKEOVER, key), broker, len(selected or ()))
         if not is_whole:
             expansion.checked.incomplete.add("failures.takeover")
+        elif has_targets and not any(has_targets) and not expansion.may_lack_brokers:
+            help_ = "select other brokers as the targets, for example with `*` in place of a variable"
+            expansion.checked.drafts.append(empty_requirement(place, key, phrase("own-only-target"), help_))
+        else:
+            check_variables(expansion, sides)
     failures.takeover = takeover
 
 
+def _takeover_sides(expansion: Expansion, entry: TakeoverEntry, path: Path) -> list[Side]:
+    if isinstance(entry, str | list):
+        return target_sides(expansion, entry, path)
+    return [side for role in ROLES for side in target_sides(expansion, getattr(entry, role), (*path, role))]
+
+
 def _entry(
-    expansion: Expansion, entry: TakeoverEntry, broker: str, bindings: Bindings, written: Path, path: Path
+    expansion: Expansion, entry: TakeoverEntry, broker: str, rows: Sequence[Bindings], written: Path, path: Path
 ) -> TakeoverEntry | None:
     """Return the entry of one broker. It is an empty list if the broker is its only target."""
     if isinstance(entry, str | list):
-        targets = failover_targets(expansion, entry, broker, bindings, written)
+        targets = failover_targets(expansion, entry, broker, rows, written)
         if targets is None:
             return None
         expansion.set_positions(path, list(targets.values()), written)
         return list(targets)
     by_role = {}
     for role in ROLES:
-        names = _entry(expansion, getattr(entry, role), broker, bindings, (*written, role), (*path, role))
+        names = _entry(expansion, getattr(entry, role), broker, rows, (*written, role), (*path, role))
         if not names:
             return names
         by_role[role] = names

@@ -16,10 +16,11 @@ from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Place
 from momlint.model.topology.resolved import UNLISTED
-from momlint.model.topology.sections.selector_text import items_of
+from momlint.model.topology.sections.selector_text import ATTRIBUTE, items_of
 from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
 from momlint.model.topology.short_forms.list_selectors import shared_bindings
+from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.validation.validate import Path, changed
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ class _Mistake(NamedTuple):
 class _Fleet(NamedTuple):
     """The first broker of ``for_each`` with each set of values, and the entry's mistake if it has one."""
 
-    members: dict[str, Bindings]
+    members: list[tuple[str, Bindings]]
     mistake: _Mistake | None = None
 
 
@@ -71,6 +72,7 @@ class FleetExpander:
                 self._topics[key] = entry
                 continue
             self._lists.clear()
+            sides = self._sides(key, entry)
             rows = self._rows(key, entry)
             if not rows:
                 self._topics[key] = None
@@ -78,6 +80,11 @@ class FleetExpander:
                 self._expansion.checked.incomplete.add("topics")
             for match, bindings in rows:
                 self._add(key, entry, match, bindings, len(rows))
+            if rows and not self._expansion.has_finding(("topics", key)):
+                # Queues and clients may have variables in their names.
+                named = [item for role in _LISTS for item in getattr(entry, role) or () if not isinstance(item, str)]
+                texts = [entry.topic or key, entry.arrives_as, named]
+                check_variables(self._expansion, sides, texts=texts, labels=[key, entry.tags])
         if self._written:
             self._expansion.model.topics = self._topics
 
@@ -85,6 +92,21 @@ class FleetExpander:
         if entry.for_each or entry.excepted or entry.min_matches:
             return True
         return any("{" in name and self._expansion.brokers.is_selector(name) for name in _selectors(entry))
+
+    def _sides(self, key: str, entry: TopicEntry) -> list[Side]:
+        """Return the selectors of an entry. Call it before the lists are expanded."""
+        expansion = self._expansion
+        sides = []
+        if entry.for_each:
+            sides.append(
+                Side(entry.for_each, Place(expansion.number, ("topics", key, "for_each"), "value"), "for_each")
+            )
+        for role in _LISTS:
+            for index, item in expansion.indexed(("topics", key, role), getattr(entry, role) or ()):
+                if isinstance(item, str):
+                    place = expansion.place("topics", key, role, index)
+                    sides.append(Side(item, place, role, selects_others=role in ("never", "never_others")))
+        return sides
 
     def _rows(self, key: str, entry: TopicEntry) -> list[tuple[str, Bindings]]:
         """Return the name and the bindings of each match of an entry. A mistake may leave none."""
@@ -104,8 +126,8 @@ class FleetExpander:
         selectors = [selector for selector in _selectors(entry) if expansion.brokers.is_selector(selector)]
         rows: list[tuple[str, Bindings]] = []
         if entry.for_each is None:
-            members = {"": {}}
-        for broker, bindings in members.items():
+            members = [("", {})]
+        for broker, bindings in members:
             extended = shared_bindings(expansion, [bindings], selectors, uses, ("topics", key))
             for row in extended or ():
                 more_values = [value for name, value in row.items() if name not in bindings]
@@ -176,45 +198,57 @@ class FleetExpander:
         """Return what one item of a list stands for, or nothing after a mistake."""
         expansion = self._expansion
         new_item = substituted(item, bindings)
-        if not isinstance(item, str) or "{" not in item:
+        selector = item if isinstance(item, str) else getattr(item, "broker", None) or ""
+        if "{" not in selector:
             return [new_item]
-        if "{" not in new_item and not expansion.knows_all_names:
+        text = substitute(selector, bindings)
+        # Resolution can match the text, unless that also fits brokers with other declared values.
+        brokers = expansion.brokers
+        is_resolvable = "{" not in text or not isinstance(item, str)
+        can_stay = is_resolvable and len(brokers.select(text, {})) == len(brokers.select(selector, bindings))
+        if can_stay and not (expansion.knows_all_names and isinstance(item, str)):
             return [new_item]
-        selected = expansion.select(item, bindings, place)
+        selected = expansion.select(selector, bindings, place)
         if selected is None:
             return []
-        if "{" not in new_item:
+        if can_stay:
             return [new_item]
-        return list(selected) if expansion.fits(len(selected), place) else []
+        if not expansion.fits(len(selected), place):
+            return []
+        return list(selected) if isinstance(item, str) else [changed(new_item, broker=name) for name in selected]
 
 
 def _fleet(entry: TopicEntry, brokers: BrokerIndex) -> _Fleet:
     """Match the ``for_each`` of an entry, and compare the number of its brokers with ``min_matches``."""
-    members: dict[str, Bindings] = {}
+    members: list[tuple[str, Bindings]] = []
     matched: set[str] = set()
     if entry.for_each is None:
         if entry.excepted:
             message = phrase("requirement-needs-key", key="except", needed="for_each")
-            return _Fleet({}, _Mistake("MOM102", "except", message, "add `for_each`, or remove `except`"))
+            return _Fleet([], _Mistake("MOM102", "except", message, "add `for_each`, or remove `except`"))
         for selector in filter(brokers.is_selector, _selectors(entry)):
             matched.update(brokers.select(selector, {}))
     else:
         excepted = {broker for selector in entry.excepted or () for broker in brokers.select(selector, {})}
-        first_brokers: dict[tuple[tuple[str, str], ...], str] = {}
+        seen: set[frozenset[tuple[str, str]]] = set()
         for selector in items_of(entry.for_each):
             if not VARIABLE.search(selector):
                 help_ = 'write one name in braces, as in `for_each: "site{n}"`'
-                return _Fleet({}, _Mistake("MOM102", "for_each", phrase("fleet-without-variable"), help_))
+                return _Fleet([], _Mistake("MOM102", "for_each", phrase("fleet-without-variable"), help_))
             selected = brokers.select(selector, {})
             if excepted.issuperset(selected):
                 message = phrase("unmatched-broker-pattern", pattern=selector)
                 help_ = "correct it; `momlint inspect` lists the brokers"
-                return _Fleet({}, _Mistake("MOM104", "for_each", message, help_))
-            for broker, bindings in selected.items():
-                if broker not in excepted:
+                return _Fleet([], _Mistake("MOM104", "for_each", message, help_))
+            for broker, rows in selected.items():
+                if broker in excepted or (broker in matched and not ATTRIBUTE.fullmatch(selector)):
+                    continue
+                for bindings in rows:
+                    if frozenset(bindings.items()) not in seen:
+                        seen.add(frozenset(bindings.items()))
+                        label = " ".join((broker, *bindings.values())) if broker in matched else broker
+                        members.append((label, bindings))
                     matched.add(broker)
-                    if first_brokers.setdefault(tuple(bindings.items()), broker) == broker:
-                        members.setdefault(broker, bindings)
     if len(matched) < (entry.min_matches or 0):
         message = phrase("too-few-matches", brokers=counted(len(matched), "broker"), least=entry.min_matches)
         help_ = "restore the missing broker or its name, or lower `min_matches`; `momlint inspect` lists the brokers"

@@ -6,10 +6,12 @@ A colour or group whose key has a variable is repeated. ``"{r}-down": ["hub-{r}-
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from itertools import chain
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import phrase
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, variables_in
+from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.validation.validate import Path, changed
 
@@ -32,7 +34,7 @@ def shared_bindings(
         for row in rows:
             given = tuple(map(row.get, VARIABLE.findall(selector)))
             if given not in known:
-                matches = expansion.brokers.select(selector, row).values()
+                matches = chain.from_iterable(expansion.brokers.select(selector, row).values())
                 new_values = (tuple(item for item in match.items() if item[0] in shared) for match in matches)
                 known[given] = list(dict.fromkeys(new_values))
             extended += [{**row, **dict(values)} for values in known[given]] or [row]
@@ -76,11 +78,17 @@ def _expand_section(
                 text = substitute(item, row)
                 selected = {} if text in other_names else expansion.brokers.select(item, row)
                 is_whole = is_whole and expansion.fits(len(selected), expansion.place(*written))
+                if not selected and text not in other_names and expansion.brokers.select(text, {}):
+                    # The text matches only brokers that have other values.
+                    expansion.report_unmatched(item, row, expansion.place(*written, index))
+                    is_whole = False
                 if not is_whole:
                     break
                 # Resolution looks an unmatched item up as a link or a member, or else reports it.
                 for name in selected or [text]:
                     names.setdefault(name, index)
+        if is_whole:
+            _check_variables(expansion, indexed, written)
         for name, names in (members or {key: {}}).items():
             if name != key and (name in section or name in expanded):
                 message = phrase("declared-twice", what=f"`{name}`")
@@ -96,6 +104,17 @@ def _expand_section(
     return expanded
 
 
+def _check_variables(expansion: Expansion, items: Sequence[tuple[int, str]], path: Path) -> None:
+    """Warn of a misspelt or ambiguous variable in the colour or group at `path`."""
+    key = str(path[-1])
+    bound = dict.fromkeys(variables_in(items), "")
+    expansion.warn_of_unbound(substitute(key, bound), list(bound), expansion.place(*path).key)
+    # Under a key without a variable, the brokers of all values fail together.
+    if VARIABLE.search(key) and not expansion.has_finding(path):
+        sides = [Side(item, expansion.place(*path, index), role=item) for index, item in items]
+        check_variables(expansion, sides, labels=key)
+
+
 def expand_neighbours(expansion: Expansion) -> None:
     """Replace the selectors in ``neighbours`` by the other brokers that they select."""
     brokers = dict(expansion.model.brokers or {})
@@ -107,7 +126,7 @@ def expand_neighbours(expansion: Expansion) -> None:
         is_whole = True
         for index, item in expansion.indexed(path, entry.neighbours):
             place = expansion.origins.written(expansion.place(*path, index))
-            selected = expansion.select(item, {}, place)
+            selected = expansion.select(item, expansion.brokers.declared.of(broker), place)
             if selected is None or not expansion.fits(len(selected), place):
                 is_whole = False
                 continue

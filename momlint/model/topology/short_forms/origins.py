@@ -46,6 +46,10 @@ class Origins:
         """Return whether a selector or a ``for_each`` has made an entry."""
         return bool(self._matches)
 
+    def is_match(self, place: Place) -> bool:
+        """Return whether a selector or a ``for_each`` has made the entry at exactly this place."""
+        return (place.document, place.path) in self._matches
+
     def written(self, place: Place) -> Place:
         """Return where `place` is written. For a link ``[a, b]``, ``links.0.between.1`` is at ``links.0.1``."""
         return self._follow(place)[0]

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from momlint.base.name_patterns import Bindings
+from momlint.model.topology.declared_values import DeclaredValues
 from momlint.model.topology.selectors import Attributes, BrokerIndex
 from momlint.model.topology.short_forms.broker_lists import first_free_link
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.short_forms.failover_selectors import expand_among, expand_takeover
 from momlint.model.topology.short_forms.fleets import FleetExpander
+from momlint.model.topology.short_forms.link_overrides import apply_overrides
 from momlint.model.topology.short_forms.link_selectors import expand_links
 from momlint.model.topology.short_forms.list_selectors import expand_failure_lists, expand_neighbours
 from momlint.model.topology.short_forms.origins import Origins
@@ -35,14 +38,19 @@ def expand_selectors(
         for name, entry in (model.brokers or {}).items():
             declared.setdefault(name, entry)
             has_config = has_config or bool(entry and entry.config)
-    scopes = [BrokerIndex({name: declared.get(name) for name in sorted(names)}) for names in deployed]
-    scopes = scopes or [BrokerIndex(declared)]
+    by_broker: dict[str, Bindings] = {}
+    for checked in documents:
+        by_broker.update(checked.declared_values)
+    values = DeclaredValues(by_broker)
+    scopes = [BrokerIndex({name: declared.get(name) for name in sorted(names)}, values) for names in deployed]
+    scopes = scopes or [BrokerIndex(declared, values)]
     may_lack_brokers = "brokers" in lost or any("brokers" in checked.lost for checked in documents)
     exact_keys = {key for model in models if model.failures for key in model.failures.takeover or ()}
     other_names = {link.id for model in models for link in model.links or ()}
     other_names.update(name for model in models for name in model.groups or ())
     takeover_patterns: dict[str, str] = {}
     expanded = []
+    expansions = []
     for number, (checked, tree) in enumerate(zip(documents, trees, strict=True)):
         if checked.model is None:
             expanded.append(checked)
@@ -62,4 +70,6 @@ def expand_selectors(
         expand_takeover(expansion, exact_keys, takeover_patterns)
         expand_among(expansion)
         expanded.append(expansion.checked)
+        expansions.append(expansion)
+    apply_overrides(expansions)
     return expanded

@@ -99,6 +99,7 @@ class ValidatedDocument:
     - `partial_failures`: the paths of colours and groups that lost members.
     - `messages`: the message of each topic that states one. The loader reads them.
     - `is_too_large`: whether the expansion exceeds a limit. The topology is then not checked.
+    - `declared_values`: the variables of each broker that a ``for_each`` declares.
     - `order`: the position of each section in the source.
     """
 
@@ -113,6 +114,7 @@ class ValidatedDocument:
     order: dict[str, int] = field(default_factory=dict)
     expanded: set[Path] = field(default_factory=set)
     is_too_large: bool = False
+    declared_values: dict[str, dict[str, str]] = field(default_factory=dict)
 
     def is_whole(self, path: Path) -> bool:
         """Return whether the list at `path` has lost no item."""

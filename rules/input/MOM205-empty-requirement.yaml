@@ -1,0 +1,34 @@
+code: MOM205
+id: empty-requirement
+title: A requirement selects nothing to check
+severity: warning
+since: "0.6.0"
+verdict:
+  fault: empty requirement
+  doubts: all
+why: >-
+  A topic, budget, `tolerate` item or `takeover` entry that selects nothing holds in every network. It would pass even
+  if the property that you mean were broken, so momlint withholds the proof.
+remedy: >-
+  Correct the selectors, so that the entry has a route between two brokers, a forbidden broker, a failure or a
+  failover target. Remove an entry that you do not need.
+mend: >-
+  No automatic fix: momlint cannot know what the entry should select.
+bad: |
+  momlint: 1
+  brokers: [hub-a, hub-b, shop]
+  links: [[hub-a, hub-b], [shop, "hub-*"]]
+  topics:
+    prices: {publishers: [hub-a], subscribers: [shop]}
+  failures:
+    tolerate: {brokers: 1, among: ["hub-*"]}
+    takeover: {"hub-{i}": ["hub-{i}"]}
+good: |
+  momlint: 1
+  brokers: [hub-a, hub-b, shop]
+  links: [[hub-a, hub-b], [shop, "hub-*"]]
+  topics:
+    prices: {publishers: [hub-a], subscribers: [shop]}
+  failures:
+    tolerate: {brokers: 1, among: ["hub-*"]}
+    takeover: {"hub-{i}": ["hub-*"]}

@@ -1,0 +1,8 @@
+momlint: 1
+brokers:
+  "hub-{r}": {for_each: {r: [eu, us]}}
+  "shop-{r}-{n}": {for_each: {r: [eu, us], n: 1..2}}
+links:
+  - [hub-eu, hub-us]
+  - ["shop-{r}-*", "hub-{region}"]
+# expect: MOM111 7:20-7:34
