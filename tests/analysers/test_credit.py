@@ -101,12 +101,12 @@ links:
   - {from: b, to: c, durable: true}
 """
 REQUIRED = "topics: {t: {publishers: [a], subscribers: [c], KEY}}\n"
-OUTCOME_OF, SENDS, FOLLOW = graph._outcome_of, graph.sends, Arrivals.__init__
+COUNT, SENDS, FOLLOW = graph.ClassOutcome.count, graph.sends, Arrivals.__init__
 
 
-def one_copy_each(search):
-    outcome = OUTCOME_OF(search)
-    return graph.ClassOutcome(dict.fromkeys(outcome.arrivals, 1))
+def one_copy_each(outcome, *arguments):
+    COUNT(outcome, *arguments)
+    outcome.arrivals = dict.fromkeys(outcome.arrivals, 1)
 
 
 def never_returns(relay, topic_class, copy, guards):
@@ -120,7 +120,7 @@ def arrives_from_nowhere(self, *arguments):
 
 BRIDGED_BUGS = {
     "loop": (CHAIN + "  - {from: c, to: a}\n", (graph, "sends", never_returns)),
-    "duplicate": (CHAIN + "  - {from: a, to: c}\n", (graph, "_outcome_of", one_copy_each)),
+    "duplicate": (CHAIN + "  - {from: a, to: c}\n", (graph.ClassOutcome, "count", one_copy_each)),
     "delivery": (
         CHAIN.replace("durable: true", "topics: [{filter: u}]") + REQUIRED.replace("KEY", "max_hops: 2"),
         (delivery, "_origins", lambda *_: -1),

@@ -22,7 +22,7 @@ from momlint.analysers.bridged.deliveries.picked_results import arriving_scenari
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.search.graph import MAX_COPIES
+from momlint.analysers.bridged.search.copy_counts import MAX_COPIES
 from momlint.base.clock import limited
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined

@@ -8,14 +8,15 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Literal, NamedTuple
 
-from momlint.analysers.bridged.choices.certainty import Diversion, meets_fork
-from momlint.analysers.bridged.choices.guarantees import Guarantees, uncertain_spots
+from momlint.analysers.bridged.choices.certainty import Diversion
+from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert, uncertain_spots
 from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
 from momlint.analysers.bridged.matching.patterns import whole
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.search.arrivals import Arrivals
 from momlint.analysers.bridged.search.classes import Classes, Passed, Rewritten
-from momlint.analysers.bridged.search.graph import Copy, Guards, Spot, compute_outcome, sends
+from momlint.analysers.bridged.search.graph import Copy, Guards, compute_outcome, sends
+from momlint.analysers.bridged.search.states import Spot
 from momlint.findings import Place
 
 #: The reasons why a link does not forward a message.
@@ -102,7 +103,7 @@ class TracedMessage:
 
     def diversion(self, broker: int) -> Diversion | None:
         """Return the choice that may keep the message from a broker that it can reach, or None."""
-        if not meets_fork(self.relay, self.topic_class):
+        if not may_divert(self.relay, self.topic_class):
             return None
         arrivals = Arrivals(self.relay, self.topic_class, [self.start.broker])
         spots: list[Spot] = [spot for spot in arrivals.spots if spot[0] == broker]

@@ -11,7 +11,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.search.graph import MAX_COPIES, MAX_STATES, ClassOutcome, Guards, StateSearch
+from momlint.analysers.bridged.search.copy_counts import MAX_COPIES
+from momlint.analysers.bridged.search.graph import MAX_STATES, ClassOutcome, Guards, StateSearch
 from momlint.analysers.bridged.search.states import Move, Path
 from momlint.analysers.bridged.search.topic_class import Passed, Rewritten, TopicClass
 
@@ -32,7 +33,10 @@ def without_exclusive_copies(
     arrivals, ways = {**outcome.arrivals}, {**outcome.ways}
     for place in repeated:
         most = copies.most(place)
-        arrivals[place] = most[0]  # State 0 is the publication.
+        if outcome.ended_cycles and place in copies.after_cycles:
+            continue
+        # State 0 is the publication. Deduplication may leave fewer copies than the choices do.
+        arrivals[place] = min(arrivals[place], most[0])
         if most[0] == 1:
             ways[place] = ways[place][:1]
         elif _part_at_choice(relay, *ways[place]):
@@ -62,6 +66,8 @@ class _Copies:
             state: [move for move in graph.junctions[state].moves if move.group != graph.barred[state]]
             for state, _, _ in graph.count_paths(1)
         }
+        #: The places that have further states.
+        self.after_cycles = {copy.spot for state, copy in enumerate(search.copies) if state not in self._moves}
 
     def most(self, place: tuple[int, Rewritten]) -> Counter[int]:
         """Return the most copies that each state brings to a place, including its own."""

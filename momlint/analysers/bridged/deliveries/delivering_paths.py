@@ -14,7 +14,7 @@ from momlint.analysers.bridged.model.requirements import Requirement, requiremen
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.following import Follower, with_demand
-from momlint.analysers.bridged.search.graph import Spot
+from momlint.analysers.bridged.search.states import Spot
 
 #: The most paths of one route that a certificate lists. Each choice on the way multiplies them.
 _MAX_CHOSEN_PATHS = 1_024
@@ -62,6 +62,8 @@ def _shortest_paths(relay: Relay, most: int) -> dict[str, list[list[int]]]:
         most -= requirement.stated_routes
         arc_paths: dict[tuple[int, ...], None] = {}
         for followed in follower.follow(requirement):
+            if followed.arrivals.has_race:
+                continue  # A path proves nothing if its copy may be dropped, so the certificate omits the requirement.
             if meets_fork(follower.relay, followed.found):
                 guarantees = Guarantees(follower.relay, followed.arrivals, followed.accepted)
                 for number, origins in guarantees.origins().items():

@@ -20,8 +20,8 @@ from functools import cached_property, lru_cache, partial
 from itertools import islice
 from typing import NamedTuple
 
-from momlint.analysers.bridged.choices.certainty import Diversion, meets_fork
-from momlint.analysers.bridged.choices.guarantees import Guarantees
+from momlint.analysers.bridged.choices.certainty import Diversion
+from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.choices.inlet_choices import inlet_diversion
 from momlint.analysers.bridged.deliveries.stopped_clients import (
     StoppedClient,
@@ -38,8 +38,7 @@ from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.bridged.search.arrivals import FewestLinkPaths, Leaves, bit_set, members_of
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
-from momlint.analysers.bridged.search.graph import Spot
-from momlint.analysers.bridged.search.states import Path
+from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck
 from momlint.base.errors import ReplayError
 from momlint.model.topology.resolved_clients import ClientEnd
@@ -323,7 +322,7 @@ class _Check:
         """
         arrivals, limit = followed.arrivals, self._requirement.topic.max_hops
         relay = self._verdict.relay
-        guarantees = Guarantees(relay, arrivals, followed.accepted) if meets_fork(relay, followed.found) else None
+        guarantees = Guarantees(relay, arrivals, followed.accepted) if may_divert(relay, followed.found) else None
         if guarantees is None:
             near, hops = (arrivals.spots, None) if limit is None else arrivals.within(limit)
         else:
@@ -360,7 +359,7 @@ class _Check:
                     if guarantees is None:
                         path = arrivals.paths_from(source).to_nearest(spots)
                     else:
-                        path = next(guarantees.paths(source, number))
+                        path = guarantees.needed_path(source, number)
                     self._verdict.late.append(self._trip(followed, source, spots[0][0], path))
                 if len(delays) < _MAX_CONFIRMED:
                     delays.append(ArrivalClaim((source,), (spots,), arrives=False))
@@ -441,12 +440,12 @@ class _Check:
         self._may_leak_later |= bool(arrivals.search.growth)
         claims: list[ArrivalClaim] = []
         for reader, spots in followed.readable.items():
-            sources = _origins(arrivals.spots, spots)
+            sources = arrivals.undropped(_origins(arrivals.spots, spots), spots)
             if sources:
                 claims.append(ArrivalClaim((next(members_of(sources)),), (spots,), arrives=True))
                 # A failure scenario reports only new publishers, so each of the first ones needs an example.
                 for source in islice(members_of(self._expose(reader, sources)), MAX_EXAMPLES):
-                    path = arrivals.paths_from(source).to_nearest(spots)
+                    path = arrivals.shortest_path(source, spots)
                     trip = self._trip(followed, source, reader.broker, path)
                     self._verdict.forbidden.append(trip._replace(reader=reader))
             elif not arrivals.search.growth:
@@ -472,7 +471,10 @@ class _Check:
         claims: list[ArrivalClaim] = []
         for state, copy in enumerate(arrivals.search.copies):
             broker = owners[copy.broker]
-            if broker not in self._never or not (sources := arrivals.origins[state] & ~self._exempt(broker)):
+            if broker not in self._never:
+                continue
+            sources = arrivals.undropped(arrivals.origins[state] & ~self._exempt(broker), [copy.spot])
+            if not sources:
                 continue
             leaking |= sources
             verdict.leaked[self._name, broker] = verdict.leaked.get((self._name, broker), 0) | sources
@@ -482,7 +484,9 @@ class _Check:
             if len(verdict.forbidden) < MAX_EXAMPLES:
                 if source not in paths:
                     paths[source] = arrivals.paths_from(source)
-                path = paths[source].to_state(state)
+                path = (
+                    arrivals.shortest_path(source, [copy.spot]) if arrivals.has_race else paths[source].to_state(state)
+                )
                 # End the example where it first enters the forbidden broker.
                 brokers_on_path = [owners[verdict.relay.arcs[step.arc].head] for step in path]
                 length = brokers_on_path.index(broker) + 1

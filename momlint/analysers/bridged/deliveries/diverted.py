@@ -1,7 +1,7 @@
 """Finds the declared subscriptions whose messages arrive only under some choices at run time.
 
 At a fork, a broker gives each copy of a message to only one of several links. A message is diverted if some of those
-choices lead it to a subscription and others do not.
+choices lead it to a subscription and others do not. The order of arrival over ``deduplicated`` links is a choice too.
 """
 
 from __future__ import annotations
@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from momlint.analysers.bridged.choices.certainty import Diversion, meets_fork
-from momlint.analysers.bridged.choices.guarantees import Guarantees
+from momlint.analysers.bridged.choices.certainty import Diversion
+from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.arrivals import Arrivals
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
-from momlint.analysers.bridged.search.graph import Spot
+from momlint.analysers.bridged.search.states import Spot
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck
 
 
@@ -33,13 +34,16 @@ class Diverted(NamedTuple):
     is_owed: bool
 
 
-def diverted(relay: Relay, cross_check: CrossCheck | None = None) -> list[Diverted]:
+def diverted(outcomes: Outcomes, cross_check: CrossCheck | None = None) -> list[Diverted]:
     """Return the messages that may miss a subscription. Raises `TooLarge`, or `ReplayError` if the engines disagree."""
-    if not relay.has_choices or not relay.forks.at or all(need.local or need.required for need in relay.wanted):
+    relay = outcomes.relay
+    if all(need.local or need.required for need in relay.wanted):
+        return []
+    if not (outcomes.racing_origins or (relay.has_choices and relay.forks.at)):
         return []
     search = _Search(relay, cross_check)
     origins = [broker for broker in relay.published_at if not relay.topology.brokers[broker].external]
-    affected = _leading_to_forks(relay)
+    affected = _leading_to_forks(relay) | outcomes.racing_origins
     messages = [message for origin in origins if origin in affected for message in search.follow(origin)]
     owed = [message for message in messages if message.is_owed]
     # Keep the first message of each other subscription. It is reported unless another message is certain to arrive.
@@ -96,7 +100,7 @@ class _Search:
             for number in self._wanted_at.get(broker, ()):
                 if classes.meets(topic_class, name, relay.wanted[number]):
                     targets.setdefault(number, []).append((broker, name))
-        if not targets or not meets_fork(relay, topic_class):
+        if not targets or not may_divert(relay, topic_class):
             self.served.update(targets)
             return
         guarantees = Guarantees(relay, arrivals, targets)

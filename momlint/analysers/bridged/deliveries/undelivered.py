@@ -88,7 +88,7 @@ def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
         else:
             # Of the possible publishers, report the one that needs the fewest changes.
             yield min(messages, key=lambda message: _NO_PATH_COST if message.changes is None else len(message.changes))
-    for number, source, topic, diversion, is_owed in diverted(relay, outcomes.cross_check):
+    for number, source, topic, diversion, is_owed in diverted(outcomes, outcomes.cross_check):
         yield UndeliveredMessage(source, topic, relay.wanted[number], None, is_owed, diversion=diversion)
 
 

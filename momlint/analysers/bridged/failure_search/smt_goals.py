@@ -207,7 +207,8 @@ class Goals:
     def _unrolled(self, topic_class: TopicClass, starts: Mapping[Place, Condition]) -> Unrolled:
         # The search of a class omits the publishers that do not forward it.
         silent = {place: () for place in starts if place not in topic_class.steps}
-        return self._graphs.unrolled(self._union, replace(topic_class, steps=topic_class.steps | silent), starts)
+        unrolled = self._graphs.unrolled(self._union, replace(topic_class, steps=topic_class.steps | silent), starts)
+        return unrolled._replace(has_race=self._graphs.has_race(self._union, topic_class))
 
     def _delivery(
         self,
@@ -224,7 +225,7 @@ class Goals:
             nodes = _nodes(unrolled, followed.accepted.get(number, ()))
             losing.append(_Target(present[number], nodes, normal.undelivered.get((key, subscriber), 0)))
             delaying.append(_Target(present[number], nodes, normal.too_far.get((key, subscriber), 0)))
-        is_exact = not (unrolled.grows or self._is_relaxed(unrolled))
+        is_exact = not (unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
         lost = self._routes(ViolationGoal("MOM502", key, is_exact=is_exact), unrolled, losing)
         counted = frozenset(node for node, hop in unrolled.hops.items() if union.is_hop(union.arcs[hop.step.arc]))
         if limit is None:
@@ -273,7 +274,7 @@ class Goals:
         return unrolled.forgets or self._union.has_demand_links
 
     def _has_exact_paths(self, unrolled: Unrolled) -> bool:
-        return not (unrolled.graph.cyclic or unrolled.grows or self._is_relaxed(unrolled))
+        return not (unrolled.graph.cyclic or unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
 
     def _with_detours(self, delivery: DeliveryQuery, unrolled: Unrolled) -> DeliveryQuery:
         """Make each failure a suspect in which a relaxed graph may deliver although the topology does not.
@@ -281,6 +282,8 @@ class Goals:
         A path that visits no broker twice passes each visited set, and its subscriber creates demand along it. Raises
         `TooLarge` if the subscription may be out of range.
         """
+        if unrolled.has_race:
+            return self._with_races(delivery, unrolled)
         if not self._is_relaxed(unrolled):
             return delivery
         union, routes = self._union, (*delivery.lost, *delivery.late)
@@ -292,6 +295,16 @@ class Goals:
         return delivery._replace(
             detours=routes, stations=tuple(tuple(station) for station in stations.values() if station[1:])
         )
+
+    def _with_races(self, delivery: DeliveryQuery, unrolled: Unrolled) -> DeliveryQuery:
+        """Let the solver choose the first copy at each place. Raises `TooLarge` if that could hide a violation."""
+        arcs = {node: self._union.arcs[hop.step.arc] for node, hop in unrolled.hops.items()}
+        has_new_messages = any(arc.forgets and not arc.is_client for arc in arcs.values())
+        if delivery.late or has_new_messages or self._is_relaxed(unrolled):
+            raise TooLarge
+        droppable = frozenset(node for node, arc in arcs.items() if arc.deduplicated)
+        races = tuple(nodes for nodes in unrolled.nodes.values() if not droppable.isdisjoint(nodes))
+        return delivery._replace(races=races, droppable=droppable)
 
     def _require_range(self, unrolled: Unrolled, targets: set[int]) -> None:
         """Raise `TooLarge` if a path to a target has more on-demand links in a row than one of them looks ahead."""

@@ -22,6 +22,7 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import Channel, families_of, is_tree_edge, topic_channels
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.search.classes import Classes, NarrowingSet, Passed, Rewritten, TopicClass
+from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.bridged.solver.smt_flow import Nodes, Place, UnrolledHop, unroll_hops
 
@@ -30,6 +31,8 @@ from momlint.analysers.bridged.solver.smt_flow import Nodes, Place, UnrolledHop,
 _MAX_STEPS, _MAX_STEPS_PER_FILTER = 30_000, 20
 #: A graph that needs more hops than this to distinguish the visited sets ignores them.
 _MAX_REMEMBERING_HOPS = 5_000
+#: Two paths to one sink in every failure. It makes each failure that moves a link or a client a suspect.
+_ALWAYS_DUPLICATES = DuplicateGraph(ConditionalGraph(((), (0,), (0,), (1, 2)), (ALWAYS,) * 4, 1), (3,), ())
 
 
 class BoundedScope(FilterIndex):
@@ -64,6 +67,7 @@ class Unrolled(NamedTuple):
     """The graph of a class, the nodes that have the message at each place, and the step of each node that is a hop.
 
     With `grows`, the graph lacks the hops of a topic that keeps growing. With `forgets`, it ignores visited sets.
+    With `has_race`, the order of arrival may decide where a message is delivered.
     """
 
     graph: ConditionalGraph
@@ -71,6 +75,7 @@ class Unrolled(NamedTuple):
     hops: dict[int, UnrolledHop]
     grows: bool
     forgets: bool
+    has_race: bool = False
 
     @property
     def starts(self) -> list[tuple[int, int]]:
@@ -115,6 +120,13 @@ class Graphs:
         if self._left < 0:
             raise TooLarge
         return Unrolled(self._known[graph], nodes, dict(enumerate(crossed, len(starts))), grows, self._forgets)
+
+    def has_race(self, relay: Relay, topic_class: TopicClass) -> bool:
+        """Return whether the copies of a class of the union may race in some failure."""
+        return meets_race(relay, topic_class, self._are_exclusive)
+
+    def _are_exclusive(self, first_arc: int, second_arc: int) -> bool:
+        return self.model.conditions.excludes(self.model.in_use(first_arc), self.model.in_use(second_arc))
 
     def copies_between_ports(self) -> list[DuplicateGraph]:
         """Return graphs that have every loop and duplicate, as if each filter matched and each broker published."""
@@ -172,7 +184,7 @@ class Graphs:
         model = self.model
         pairs = (pair for first, second in combinations(edges, 2) for pair in product(first, second))
         for first, second in pairs:
-            if not model.conditions.excludes(model.in_use(first.arc), model.in_use(second.arc)):
+            if not self._are_exclusive(first.arc, second.arc):
                 return False
         return all(is_tree_edge(model.union, between) for between in edges)
 
@@ -196,7 +208,7 @@ class Graphs:
                 return not relay.topology.brokers[place[0]].external and classes.is_subscribed(topic_class, *place)
 
             for graph in self._copies(unrolled, is_counted):
-                is_exact = not (unrolled.forgets or relay.asks)
+                is_exact = not (unrolled.forgets or relay.asks or graph is _ALWAYS_DUPLICATES)
                 copies.append(graph._replace(stops=tuple(_stops(graph, unrolled))) if is_exact else graph)
         return [*dict.fromkeys(copies)]
 
@@ -222,10 +234,27 @@ class Graphs:
                 sending = senders(topic_class.topics.beginning)
                 yield topic_class, {(broker, Rewritten()): model.conditions.some(reasons[broker]) for broker in sending}
 
+    def _accepts_one_copy(self, unrolled: Unrolled, nodes: Nodes) -> bool:
+        """Return whether the place with some nodes accepts at most one copy, provided that its senders do."""
+        arcs = self.model.union.arcs
+        steps = [unrolled.hops[node].step for node in nodes if node in unrolled.hops]
+        if all(arcs[step.arc].deduplicated for step in steps):
+            return True
+        if len(steps) < len(nodes) or any(arcs[step.arc].forgets for step in steps):
+            return False
+        return all(self._are_exclusive(first.arc, second.arc) for first, second in combinations(steps, 2))
+
     def _copies(self, unrolled: Unrolled, is_counted: Callable[[Place], bool]) -> Iterator[DuplicateGraph]:
         """Yield a graph with a sink for each place that counts, unless no two paths meet in it."""
         graph = unrolled.graph
         if all(len(nodes) < 2 for nodes in unrolled.nodes.values()):
+            return
+        droppable = {node for node, hop in unrolled.hops.items() if self.model.union.arcs[hop.step.arc].deduplicated}
+        if droppable and all(self._accepts_one_copy(unrolled, nodes) for nodes in unrolled.nodes.values()):
+            return
+        if droppable and not droppable.isdisjoint(graph.cyclic):
+            # The query has no deduplication, so it would take long to find this cycle in nearly every failure.
+            yield _ALWAYS_DUPLICATES
             return
         sinks = tuple(nodes for place, nodes in unrolled.nodes.items() if is_counted(place))
         crossing: dict[int, list[int]] = defaultdict(list)

@@ -108,6 +108,7 @@ class DeliveryQuery(NamedTuple):
     """The routes in a graph that can be `lost`, `reached` or `late`. Late ones cross more than `hops` of `counted`.
 
     The goal of each of the `detours` holds if a path to its target has two nodes of one of the `stations`.
+    `races` has the nodes at each place where copies race, and `droppable` those that must come first to be accepted.
     """
 
     graph: ConditionalGraph
@@ -118,6 +119,8 @@ class DeliveryQuery(NamedTuple):
     hops: int = 0
     detours: tuple[GoalRoutes, ...] = ()
     stations: tuple[Nodes, ...] = ()
+    races: tuple[Nodes, ...] = ()
+    droppable: frozenset[int] = frozenset()
 
 
 def merged(deliveries: Iterable[DeliveryQuery]) -> list[DeliveryQuery]:

@@ -13,15 +13,24 @@ from functools import cached_property
 from momlint.analysers.bridged.deliveries.diverted import diverted
 from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
+from momlint.analysers.bridged.failure_search.smt_failures import FailureModel
+from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs
 from momlint.analysers.bridged.failure_search.suspects import Suspects
 from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches, loss_of
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, elements, may_fail, split_nodes
+from momlint.analysers.bridged.model.scenarios import (
+    FailureUnit,
+    Scenario,
+    elements,
+    may_fail,
+    movable_brokers,
+    split_nodes,
+)
 from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage, bit_set, members_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from momlint.analysers.bridged.search.classes import Rewritten
+from momlint.analysers.bridged.search.classes import Classes, Rewritten
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Witness
 from momlint.model.topology.resolved import Tolerate
@@ -106,7 +115,7 @@ def delivered(outcomes: Outcomes) -> Deliveries:
         deliveries = {}
         for (source, number), is_complete in served(outcomes.unreduced).items():
             deliveries[number] = deliveries.get(number, 0) | is_complete << source
-    for message in diverted(outcomes.relay):
+    for message in diverted(outcomes):
         if message.is_owed:
             deliveries[message.number] = deliveries.get(message.number, 0) & ~(1 << message.source)
     for number, broker in _separable(outcomes.relay):
@@ -158,8 +167,26 @@ class _Losses:
         self._branches = None if coverage is None else TreeBranches(outcomes.relay, coverage, self.delivered)
 
     @cached_property
+    def _may_race(self) -> bool:
+        """Return whether the order of arrival may decide a tolerated failure. A standby path may add a race."""
+        relay = self._outcomes.relay
+        if not relay.has_deduplication or relay.topology.tolerate is None:
+            return False
+        if not (relay.topology.takeover or movable_brokers(relay)):
+            return bool(self._outcomes.racing_origins)
+        graphs = Graphs(FailureModel(relay, is_spared=lambda _: False))
+        union = graphs.model.union
+        try:
+            published = graphs.published(Classes(union, BoundedScope(union)))
+            return any(graphs.has_race(union, topic_class) for topic_class, _ in published)
+        except TooLarge:
+            return True
+
+    @cached_property
     def _outages(self) -> Outages | None:
         assert self._outcomes.coverage is not None
+        if self._may_race:
+            return None  # a remaining path may not deliver in every order of arrival
         try:
             return Outages(self._outcomes.relay, self._outcomes.coverage, self.delivered)
         except TooLarge:
@@ -181,7 +208,7 @@ class _Losses:
             if self._outages is not None:
                 self._outcomes.applied["shared failures"] += 1
                 return self._branches.summarise(*self._outages.lost(unit))
-        if self._branches is not None:
+        if self._branches is not None and not self._may_race:
             after = PublicationCoverage(scenario.relay).delivered()
         else:
             after_failure = Outcomes(scenario.relay, engine="graph")

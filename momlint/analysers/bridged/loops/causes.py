@@ -6,7 +6,7 @@ caused by the connections that only one of its two paths crosses.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence, Set
+from collections.abc import Iterable, Iterator, Set
 from dataclasses import replace
 
 from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
@@ -69,20 +69,5 @@ def duplicates_of(outcomes: Outcomes, analysed: AnalysedClass) -> Iterator[tuple
                 else analysed._replace(topic_class=replace(analysed.topic_class, example=example))
             )
             duplicate = Duplicate(shown, place)
-            # After a deduplicated cycle, the search has already left out the dropped copies.
-            is_exact = bool(analysed.class_outcome.ended_cycles)
-            if is_exact or not any(_is_deduplicated(relay, path) for path in duplicate.ways):
-                first, second = (set(connections_of(relay, path)) for path in duplicate.ways)
-                yield duplicate, copies, sorted(first ^ second) or sorted(first)
-
-
-def _is_deduplicated(relay: Relay, path: Sequence[Passed]) -> bool:
-    """Return whether a broker on a path drops the extra copies, and no later broker can get further ones."""
-    arcs = [relay.arcs[step.arc] for step in path]
-    for position in reversed(range(len(arcs))):
-        if relay.topology.links[arcs[position].link].deduplicated:
-            later = {arc.head for arc in arcs[position + 1 :] if not arc.per_subscription} - {arcs[0].tail}
-            # Each later hop must reach a different broker, which has no other incoming link and is not the origin.
-            later_hops = len(arcs) - position - 1
-            return len(later) == later_hops and sum(arc.head in later for arc in relay.arcs) == later_hops
-    return False
+            first, second = (set(connections_of(relay, path)) for path in duplicate.ways)
+            yield duplicate, copies, sorted(first ^ second) or sorted(first)

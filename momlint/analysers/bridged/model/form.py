@@ -75,6 +75,7 @@ class Arc(NamedTuple):
     - `counter`: the hop counter that the arc increments and tests; -1 if that counter has no limit.
     - `choice`: the run-time choice that decides whether the arc gets a copy, if any.
     - `is_client`: it joins an end node to its broker. It is no hop, and the broker treats its messages as local.
+    - `deduplicated`: the receiver drops a message that it has seen. An arc that forgets carries no such message.
     """
 
     link: int
@@ -92,6 +93,7 @@ class Arc(NamedTuple):
     counter: int = 0
     choice: Choice | None = None
     is_client: bool = False
+    deduplicated: bool = False
 
     @property
     def came(self) -> tuple[str, int]:
@@ -159,6 +161,7 @@ class Relay:
     counters: int = 1
     has_choices: bool = False
     homes: tuple[tuple[int, int], ...] = ()
+    has_deduplication: bool = False
 
     def with_arcs(self, arcs: Sequence[Arc]) -> Relay:
         """Return the same brokers with other arcs, all of which work."""
@@ -307,6 +310,11 @@ class Relay:
         return any(arc.demand_hops is not None for arc in self.arcs)
 
     @cached_property
+    def deduplicating(self) -> set[int]:
+        """Return the receivers of the deduplicated arcs. Even a copy that stops there can displace another."""
+        return {arc.head for arc in self.arcs if arc.deduplicated} if self.has_deduplication else set()
+
+    @cached_property
     def floating_subscriptions(self) -> int:
         """Count the `floating` subscription filters."""
         return floating(need.pattern for need in self.wanted)
@@ -355,6 +363,7 @@ def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) 
         most_hops=max((arc.max_hops for arc in arcs if arc.max_hops is not None), default=0),
         counters=len(counters),
         has_choices=topology.has_choices,
+        has_deduplication=any(arc.deduplicated for arc in arcs),
     )
 
 
@@ -386,6 +395,7 @@ def _arcs(topology: Topology, language: Language, index: int, link: Link, counte
             per_subscription=link.per_subscription,
             counter=counter,
             choice=link.choice,
+            deduplicated=link.deduplicated and not link.forgets,
         )
         for tail, head in directions
     ]

@@ -26,6 +26,7 @@ from momlint.analysers.bridged.propagation.reduction import Reduction, SuspectRe
 from momlint.analysers.bridged.propagation.shards import AnalysedClass, Searcher, Shard, ShardResult, ShardSpread
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import Guards, compute_outcome
+from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base.phrasing import joined, phrase
 
@@ -209,6 +210,19 @@ class Outcomes:
         self.applied["dead ends"] += len(coverage.scope.shortened)
         return coverage
 
+    @cached_property
+    def racing_origins(self) -> set[int]:
+        """Return the origins whose messages may miss a subscription in some order of arrival. Raises `TooLarge`."""
+        relay = self.relay
+        if not relay.has_deduplication:
+            return set()
+        if self.coverage is not None:
+            racing = (topic_class for topic_class in self.coverage.classes if meets_race(relay, topic_class))
+            return {broker for topic_class in racing for broker, _ in topic_class.steps if broker in self.rank}
+        # If any broker may publish anything, a neighbour serves each subscription, and no race can stop that.
+        analysed = self.analysed if relay.publishes_anything else self.unreduced.analysed
+        return {topic_class.origin for topic_class, _ in analysed if meets_race(relay, topic_class)}
+
     def name(self, found: TopicClass, topic: Rewritten = Rewritten()) -> str:  # noqa: B008 - it is a tuple
         """Return the example topic of a topic class as text, after the rewrite `topic`."""
         return self.relay.language.text(found.called(topic))
@@ -245,8 +259,14 @@ class Outcomes:
         return self.classes.is_subscribed(found, broker, topic)
 
     def arrives(self, analysed: AnalysedClass, need: Need) -> bool:
-        """Return whether the topic class reaches a subscription under a matching topic. Local delivery counts."""
-        topics = analysed.class_outcome.topics_at.get(need.broker, [])
+        """Return whether links lead a topic class to a subscription under a matching topic. Local delivery counts.
+
+        `momlint.analysers.bridged.deliveries.diverted` finds the messages that a fork or deduplication stops.
+        """
+        outcome = analysed.class_outcome
+        topics = outcome.topics_at.get(need.broker, [])
+        if outcome.cut_off:
+            topics = [*topics, *(topic for broker, topic in outcome.cut_off if broker == need.broker)]
         if need.broker == analysed.topic_class.origin:
             topics = [*topics, Rewritten()]
         return any(self.classes.meets(analysed.topic_class, topic, need) for topic in topics)

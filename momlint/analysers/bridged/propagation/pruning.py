@@ -6,7 +6,7 @@ between other brokers depends on it. A *stub* forwards only to and from leaves, 
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
 
@@ -144,7 +144,8 @@ class Pruner:
         """Yield values that are equal for two leaves if they send, or receive, the topics with a prefix alike."""
         relay = self._relay
         identity, prefix = relay.identity[leaf], relay.prefixes[leaf] + prefix
-        yield relay.guards[leaf], relay.prefixes[leaf], identity == relay.names[leaf] or identity
+        # Loop detection treats all unique identities alike. A shared one blocks the messages of its other holders.
+        yield relay.guards[leaf], relay.prefixes[leaf], self._holders[identity] == 1 or identity
         for arc in (relay.arcs[number] for number in self._arcs_at[leaf]):
             outward = arc.tail == leaf
             if outward != publishing:
@@ -161,9 +162,14 @@ class Pruner:
                 (outward, arc.head if outward else arc.tail),
                 self._connection_ends[arc.connection] > 2 and arc.connection,
                 tuple(choice.brokers for choice in relay.topology.links[arc.link].address_choices),
-                (arc.max_hops, arc.counter, arc.echoes, arc.unguarded, arc.forgets),
+                (arc.max_hops, arc.counter, arc.echoes, arc.unguarded, arc.forgets, arc.deduplicated),
                 tuple((entry.pattern, entry.strip, entry.add, entry.deny, entry.whole) for entry in entries),
             )
+
+    @cached_property
+    def _holders(self) -> Counter[str | None]:
+        """Count the brokers that have each identity in loop detection."""
+        return Counter(identity for identity in self._relay.identity if identity is not None)
 
     @cached_property
     def _connection_ends(self) -> dict[str, int]:
@@ -182,6 +188,7 @@ def without_dead_ends(relay: Relay, ends: Collection[int]) -> Relay:
             for arc in arcs
             if arc.head in ends
             or arc.choice
+            or (arc.head in relay.deduplicating and relay.outs[arc.head])
             or brokers[arc.head].part_of is not None
             or any(may_follow(relay, arc, arcs[number]) for number in relay.outs[arc.head])
         ]

@@ -16,8 +16,10 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import may_follow
 from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
 from momlint.analysers.bridged.search.cycles import components
-from momlint.analysers.bridged.search.graph import MAX_STATES, Guards, Spot, StateSearch
-from momlint.analysers.bridged.search.states import Group, Junction, Move, Path
+from momlint.analysers.bridged.search.graph import MAX_STATES, Guards, StateSearch
+from momlint.analysers.bridged.search.orders import Orders
+from momlint.analysers.bridged.search.races import meets_race
+from momlint.analysers.bridged.search.states import Group, Junction, Move, Path, Spot
 
 
 def bit_set(members: Iterable[int]) -> int:
@@ -36,14 +38,16 @@ def members_of(bits: int) -> Iterator[int]:
 class Arrivals:
     """Where the messages of a class from `senders` arrive. An origin has its own messages. Raises `TooLarge`.
 
-    `origins` holds the set of origins for each state of `search`, and `spots` for each broker and name.
+    `origins` holds the set of origins for each state of `search`, and `spots` for each broker and name. Both ignore
+    deduplication. If the class `has_race`, they are only upper bounds, and `orders_from` decides.
     """
 
     def __init__(self, relay: Relay, found: TopicClass, senders: Sequence[int]) -> None:
         self.senders = senders
         self.search = search = StateSearch(relay, found, Guards(), MAX_STATES + 4 * len(relay.arcs))
         self.spots: dict[Spot, int] = defaultdict(int)
-        self._relay = relay
+        self._relay, self._topic_class = relay, found
+        self._latest_orders: dict[int, Orders] = {}
         search.explore(senders)
         self.origins = [0] * len(search.copies)
         ordered, successors = components(search.graph, range(len(search.copies)))
@@ -107,6 +111,37 @@ class Arrivals:
     def paths_from(self, origin: int) -> FewestLinkPaths:
         """Return the shortest paths of the messages from one of the senders."""
         return FewestLinkPaths(self._relay, self.search, self._first_states[origin])
+
+    @cached_property
+    def has_race(self) -> bool:
+        """Return whether deduplication may keep the messages from some of `spots`."""
+        return meets_race(self._relay, self._topic_class)
+
+    def orders_from(self, origin: int) -> Orders:
+        """Return the orders of arrival of a message from one of the senders."""
+        if origin not in self._latest_orders:
+            orders = Orders(self._relay, self.search.graph, self._state_spots, self._first_states[origin])
+            self._latest_orders = {origin: orders}
+        return self._latest_orders[origin]
+
+    def undropped(self, origins: int, spots: Sequence[Spot]) -> int:
+        """Narrow a set of origins with a path to some spots to those whose copy arrives in some order."""
+        if not self.has_race:
+            return origins
+        paths = {origin: self.orders_from(origin).shortest_path(spots) for origin in members_of(origins)}
+        return bit_set(origin for origin, path in paths.items() if path is not None)
+
+    def shortest_path(self, origin: int, spots: Sequence[Spot]) -> Path:
+        """Return the path to the nearest of some spots. The messages must reach one of them in some order."""
+        if not self.has_race:
+            return self.paths_from(origin).to_nearest(spots)
+        path = self.orders_from(origin).shortest_path(spots)
+        assert path is not None
+        return path
+
+    @cached_property
+    def _state_spots(self) -> list[Spot]:
+        return [copy.spot for copy in self.search.copies]
 
     @cached_property
     def _first_states(self) -> dict[int, int]:

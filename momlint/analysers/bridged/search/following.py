@@ -18,8 +18,8 @@ from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, forbidden_brokers, may_read, unchanged
 from momlint.analysers.bridged.search.arrivals import Arrivals, bit_set
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
-from momlint.analysers.bridged.search.graph import Spot
 from momlint.analysers.bridged.search.scope import FilterIndex
+from momlint.analysers.bridged.search.states import Spot
 from momlint.model.topology.resolved_clients import ClientEnd
 
 #: This many publishers are all followed, without asking which of them forward a class.

@@ -3,8 +3,8 @@
 It searches states of (broker, topic, hops, visited set, connection). The state includes all loop prevention, so the
 result is exact: a cycle of states is a message loop.
 
-The exception is a cycle through a ``deduplicated`` link, whose receiver remembers the messages that it has seen. The
-search is then repeated for one order of arrival, in which copies with fewer hops come first.
+The exception is a ``deduplicated`` link, whose receiver remembers the messages that it has seen. The states ignore that
+memory, and `orders` adds it.
 """
 
 from __future__ import annotations
@@ -12,25 +12,20 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import NO_LINK, UNTRACKED_LINK, Relay
-from momlint.analysers.bridged.search.cycles import find_cycles
-from momlint.analysers.bridged.search.states import Junction, Move, Path, StateGraph
+from momlint.analysers.bridged.search.copy_counts import CopyCounts, WorstOrders
+from momlint.analysers.bridged.search.orders import Orders
+from momlint.analysers.bridged.search.races import meets_deduplication
+from momlint.analysers.bridged.search.states import Junction, Move, Spot, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, Rewritten, TopicClass
 
 #: The maximum number of states searched for one topic class.
 MAX_STATES = 200_000
-#: Copy counts are capped at this number.
-MAX_COPIES = 1_000
 
 _NOWHERE: frozenset[int] = frozenset()
-#: The split-horizon group of the moves that stand for first copies. No state is barred from it.
-_FIRST_COPIES = "\0first"
-
-#: A broker, and the name of a class there.
-Spot: TypeAlias = tuple[int, Rewritten]
 
 
 class Copy(NamedTuple):
@@ -67,25 +62,17 @@ class Guards(NamedTuple):
 
 
 @dataclass
-class ClassOutcome:
-    """Where the messages of a topic class arrive, and whether they loop.
+class ClassOutcome(CopyCounts):
+    """Where the messages of a topic class arrive in any order of arrival, and whether they loop.
 
-    - `arrivals`: the number of copies per (broker, topic), up to `MAX_COPIES`. Looping copies are not counted.
-    - `ways`: the paths of the first two copies per (broker, topic).
-    - `looping`: the arcs that are on a cycle.
-    - `cycles`: a shortest cycle for each of those arcs, within the limit of `momlint.analysers.bridged.search.cycles`.
-    - `endless`: the (broker, topic) pairs that receive infinitely many copies.
     - `growth`: a cycle that lengthens the topic on every pass, if any. The search stops following it, so the other
       fields are then incomplete.
     - `ended_cycles`: the cycles that end because a ``deduplicated`` link drops the returning copy.
+    - `cut_off`: the spots to which links lead, but only for a copy that is dropped in every order.
     """
 
-    arrivals: dict[Spot, int] = field(default_factory=dict)
-    ways: dict[Spot, list[tuple[Passed, ...]]] = field(default_factory=dict)
-    cycles: list[tuple[Passed, ...]] = field(default_factory=list)
-    endless: set[Spot] = field(default_factory=set)
     growth: tuple[Passed, ...] = ()
-    looping: Collection[int] = ()
+    cut_off: Collection[Spot] = ()
     ended_cycles: list[tuple[Passed, ...]] = field(default_factory=list)
     #: The number of states searched.
     states: int = 0
@@ -113,48 +100,19 @@ def compute_outcome(
     """
     search = StateSearch(relay, topic_class, guards, most_states)
     search.explore([topic_class.origin])
-    result = _outcome_of(search)
-    # A link that forgets sends a new message, which no receiver has seen.
-    if any(relay.arcs[arc].forgets for arc in result.looping) or not is_deduplicated(relay, result.looping):
-        return result
-    first_copies = StateSearch(relay, topic_class, guards, most_states, drops_repeats=True)
-    first_copies.explore([topic_class.origin])
-    ended = _outcome_of(first_copies)
-    ended.growth, ended.states = result.growth, result.states
-    ended.ended_cycles = [cycle for cycle in result.cycles if is_deduplicated(relay, (step.arc for step in cycle))]
-    # Another order of arrival may lead to more places.
-    for state, copy in enumerate(search.copies):
-        if copy.spot != search.copies[0].spot and copy.spot not in ended.arrivals and copy.spot not in ended.endless:
-            ended.arrivals[copy.spot], ended.ways[copy.spot] = 1, [search.path_to(state)]
-    return ended
-
-
-def is_deduplicated(relay: Relay, arcs: Iterable[int]) -> bool:
-    """Return whether the receiver of one of some arcs drops repeated messages."""
-    return any(
-        not relay.arcs[arc].is_client and relay.topology.links[relay.arcs[arc].link].deduplicated for arc in arcs
-    )
-
-
-def _outcome_of(search: StateSearch) -> ClassOutcome:
-    """Count the copies and find the cycles of a finished search."""
-    result = ClassOutcome(growth=search.growth, states=len(search.copies))
-    endless = set(range(result.states))
-    for state, count, paths in search.graph.count_paths(MAX_COPIES):
-        endless.remove(state)
-        if state:
-            spot = search.copies[state].spot
-            ways = [*result.ways.get(spot, []), *map(search.from_origin, paths)]
-            result.arrivals[spot] = min(MAX_COPIES, result.arrivals.get(spot, 0) + count)
-            result.ways[spot] = sorted(ways, key=_path_order)[:2] if len(ways) > 1 else ways
-    if endless:
-        result.endless = {search.copies[state].spot for state in endless}
-        result.cycles, result.looping = find_cycles(search.graph, sorted(endless))
+    spots = [copy.spot for copy in search.copies]
+    undropped = ClassOutcome(growth=search.growth, states=len(spots))
+    undropped.count(search.graph, spots)
+    if not meets_deduplication(relay, topic_class):
+        return undropped
+    result = ClassOutcome(growth=search.growth, states=len(spots))
+    may_renew_forever = any(relay.arcs[arc].forgets for arc in undropped.looping)
+    WorstOrders(Orders(relay, search.graph, spots), result).count(may_renew_forever=may_renew_forever)
+    result.cut_off = set(spots) - {spots[0], *result.arrivals, *result.endless}
+    for cycle in undropped.cycles:
+        if any(relay.arcs[step.arc].deduplicated and step.arc not in result.looping for step in cycle):
+            result.ended_cycles.append(cycle)
     return result
-
-
-def _path_order(path: tuple[Passed, ...]) -> tuple[int, list[int]]:
-    return len(path), [step.arc for step in path]
 
 
 def sends(relay: Relay, topic_class: TopicClass, copy: Copy, guards: Guards) -> Iterator[tuple[Passed, Copy]]:
@@ -194,15 +152,9 @@ def sends(relay: Relay, topic_class: TopicClass, copy: Copy, guards: Guards) -> 
 
 
 class StateSearch:
-    """Builds the state graph of a topic class. `copies` holds the states in breadth-first order, origins first.
+    """Builds the state graph of a topic class. `copies` holds the states in breadth-first order, origins first."""
 
-    With `drops_repeats`, a ``deduplicated`` link carries only the first copy to a spot. That copy exists once however
-    many reach the sender, so the graph has its move at the origin. There must be only one origin.
-    """
-
-    def __init__(
-        self, relay: Relay, topic_class: TopicClass, guards: Guards, most_states: int, *, drops_repeats: bool = False
-    ) -> None:
+    def __init__(self, relay: Relay, topic_class: TopicClass, guards: Guards, most_states: int) -> None:
         self.graph = StateGraph()
         self.copies: list[Copy] = []
         self.growth: tuple[Passed, ...] = ()
@@ -212,16 +164,11 @@ class StateSearch:
         self._most_states = most_states
         self._numbers: dict[Copy, int] = {}
         self._came: dict[int, tuple[Passed, int]] = {}
-        self._drops_repeats = drops_repeats
-        self._reached: set[Spot] = set()
-        #: The state of the first copy that each step of a ``deduplicated`` link carries.
-        self._first_copies: dict[Passed, int] = {}
 
     def explore(self, origins: Iterable[int]) -> None:
         """Add all states that messages from these brokers reach. Raises `TooLarge`."""
         relay, graph = self._relay, self.graph
         self.copies += [Copy.published_at(origin) for origin in origins]
-        self._reached.update(copy.spot for copy in self.copies)
         junctions: dict[Copy, tuple[Junction, list[tuple[int, tuple[Passed, Copy]]]]] = {}
         for state, copy in enumerate(self.copies):
             # This copy has no incoming connection, so split horizon does not restrict it.
@@ -247,28 +194,10 @@ class StateSearch:
                     untaken.append(candidate)
                 elif after.spot in self._topic_class.deep:
                     self.growth = self.growth or self._topic_class.loop or self._growing(passed, state)
-                elif not (self._drops_repeats and is_deduplicated(relay, [passed.arc])):
+                else:
                     junction.moves.append(Move(rank, passed, self._number(after, passed, state), group))
-                elif after.spot not in self._reached:
-                    self._first_copies[passed] = self._number(after, passed, state)
             if 0 < taken < len(junction.moves):
                 junction.moves.sort()
-        for passed, target in self._first_copies.items():
-            graph.junctions[0].moves.append(Move(len(relay.arcs) + target, passed, target, _FIRST_COPIES))
-
-    def path_to(self, state: int) -> Path:
-        """Return the steps over which the search first reached a state."""
-        steps = []
-        while state in self._came:
-            step, state = self._came[state]
-            steps.append(step)
-        return tuple(reversed(steps))
-
-    def from_origin(self, path: Path) -> Path:
-        """Complete a path of the graph that starts with a first copy."""
-        if self._first_copies and path[0] in self._first_copies:
-            return *self.path_to(self._first_copies[path[0]]), *path[1:]
-        return path
 
     def _number(self, copy: Copy, passed: Passed, before: int) -> int:
         number = self._numbers.setdefault(copy, len(self.copies))
@@ -277,8 +206,6 @@ class StateSearch:
                 raise TooLarge
             self.copies.append(copy)
             self._came[number] = passed, before
-            if self._drops_repeats:
-                self._reached.add(copy.spot)
         return number
 
     def _growing(self, last: Passed, state: int) -> tuple[Passed, ...]:

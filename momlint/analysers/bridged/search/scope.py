@@ -89,6 +89,10 @@ class FilterIndex:
         arc = self._relay.arcs[number]
         if number not in self._skippable or len(self._outs_of(arc.head)) <= FEW:
             return False
+        if arc.head in self._relay.deduplicating and self._relay.guards[arc.head].passes_on:
+            onward = (self._relay.arcs[other] for other in self._outs_of(arc.head))
+            if not all(may_follow(self._relay, arc, other) for other in onward):
+                return False  # A copy that stops at the receiver may displace one that would go on.
         return not any(entry.add or entry.strip for entry in arc.entries)
 
     def _continued(self, number: int) -> set[Tokens]:

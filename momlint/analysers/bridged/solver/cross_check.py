@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import TopicFamily
 from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
-from momlint.analysers.bridged.search.graph import ClassOutcome, is_deduplicated
+from momlint.analysers.bridged.search.graph import ClassOutcome
+from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.solver import smt
 from momlint.analysers.bridged.solver.smt_flow import (
     Claims,
@@ -30,7 +31,16 @@ from momlint.analysers.bridged.solver.smt_flow import (
     unroll,
     unroll_hops,
 )
-from momlint.analysers.solving.choose import open_session
+from momlint.analysers.bridged.solver.smt_orders import (
+    OrderClaim,
+    OrderQuery,
+    all_hold,
+    arrival_claim,
+    count_claims,
+    is_encodable,
+    order_query,
+)
+from momlint.analysers.solving.choose import has_integers, open_session
 from momlint.analysers.solving.limits import GaveUp, SolverLimits
 from momlint.analysers.solving.session import SolverSession, Some
 from momlint.base.clock import cpu_seconds
@@ -52,6 +62,8 @@ _DEFAULT_RLIMIT = 30_000_000
 _MAX_OUTAGE_STEPS, _MAX_OUTAGE_NODES = 2_000, 20_000
 #: By default, the solver confirms a specification until its queries have this many transitions times terms in total.
 _MAX_SPEC_SIZE = 200_000
+#: By default, the solver chooses the order of arrival in flows of at most this many nodes.
+_MAX_ORDER_NODES = 200
 _UNCHANGED = Rewritten()
 #: The credit for a query that only the graph engine answered, and for one that the solver confirmed.
 BY_GRAPH, _BY_BOTH = Credit(("graph",)), Credit(("graph", "smt"), SolverCheck.SEARCH)
@@ -110,6 +122,10 @@ class Queries:
         add_credits(self.credits, other.credits)
 
 
+class _NotEncoded(Exception):
+    """The solver is not asked about the orders of arrival of a query. The graph engine's answer stands."""
+
+
 class CrossCheck:
     """Repeats queries on a solver. Methods raise `ReplayError` if the engines disagree."""
 
@@ -124,6 +140,7 @@ class CrossCheck:
         self._required: dict[tuple[HopGraph, Claims, Claims, frozenset[int], int], bool] = {}
         self._outages: dict[tuple[OutageQuery, tuple[bool, ...]], bool] = {}
         self._holding: dict[tuple[SpecQuery, bool], bool] = {}
+        self._orders: dict[tuple[OrderQuery, tuple[OrderClaim, ...]], bool] = {}
         self._outage_nodes = self._spec_size = 0
         self._enumerated: set[tuple[HopGraph, tuple[int, ...]]] = set()
 
@@ -180,11 +197,21 @@ class CrossCheck:
     ) -> None:
         """Confirm claims about the copies of a class that cross at most `hops` links, or about all if that is None.
 
-        With `every_choice`, a message arrives only if it does so under every choice at run time.
+        With `every_choice`, a message arrives only if it does so under every choice and in every order.
         """
 
         def agrees() -> bool:
             flow, first_hop, crossed, numbered = _unroll_claims(relay, found, claims)
+            if meets_race(relay, found):
+                if hops is not None:
+                    raise _NotEncoded
+                origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
+                query, _ = order_query(relay, flow, [(origin, _UNCHANGED) for origin in origins], crossed)
+                stated = (
+                    arrival_claim(*nodes, arrives=claim.arrives, in_every_order=every_choice)
+                    for claim, nodes in zip(claims, numbered, strict=True)
+                )
+                return self._agrees_on_orders(relay, crossed, query, stated)
             if every_choice:
                 flow = flow.with_choices(relay, first_hop, crossed)
             arriving = tuple(nodes for claim, nodes in zip(claims, numbered, strict=True) if claim.arrives)
@@ -322,6 +349,8 @@ class CrossCheck:
                 raise ReplayError(f"the graph and SMT engines disagree about messages {subject}")
             self.queries.confirmed += self._copies
             credit = _BY_BOTH
+        except _NotEncoded:
+            self.queries.left_out.append(phrase("orders-of-arrival"))
         except GaveUp as reason:
             self.queries.left_out.append(phrase("where-delivered", subject=subject))
             if self._engines.engine == "smt":
@@ -333,11 +362,22 @@ class CrossCheck:
         """Return whether the solver finds the same loops, arrivals and duplicates as the graph engine's `claim`."""
         flow, places, grows, hops = unroll_hops(relay, topic_class, [(topic_class.origin, topic)])
         # The claim omits a dropped copy that returns to its origin.
-        dropped = {(topic_class.origin, topic)} if claim.ended_cycles else set()
+        start = topic_class.origin, topic
+        is_deduplicated = any(relay.arcs[hop.step.arc].deduplicated for hop in hops)
+        dropped = {start, *claim.cut_off} if is_deduplicated else set()
         if grows != bool(claim.growth) or {*places, *dropped} != {*claim.arrivals, *claim.endless, *dropped}:
             return False
-        if claim.ended_cycles and not claim.cycles:
-            return self._ends_at_first_copies(relay, flow, hops)
+        has_repeats = start in places or any(len(nodes) > 1 for nodes in (*flow.places, *flow.sources))
+        if is_deduplicated and has_repeats and not claim.cycles:
+            query, places = order_query(relay, flow, [start], hops)
+            if self._has_plain_cycle(query):
+                # The graph engine says that deduplication keeps every copy from that cycle.
+                if meets_race(relay, topic_class):
+                    raise _NotEncoded
+                return False
+            counts = [claim.arrivals.get(place, 0) + (place == start) for place in places]
+            stated = count_claims(counts, is_certain=not meets_race(relay, topic_class))
+            return self._agrees_on_orders(relay, hops, query, stated)
         if claim.cycles:
             cycle = {(relay.arcs[step.arc].head, step.topic) for step in claim.cycles[0]}
             flow = flow.only(number for number, place in enumerate(places) if place in cycle)
@@ -356,16 +396,25 @@ class CrossCheck:
             self._enumerated.add((flow, copies))
         return True
 
-    def _ends_at_first_copies(self, relay: Relay, flow: HopGraph, hops: Sequence[UnrolledHop]) -> bool:
-        """Return whether each cycle of a flow from one origin has a ``deduplicated`` hop."""
-        dropping = {node for node, hop in enumerate(hops, 1) if is_deduplicated(relay, [hop.step.arc])}
-        if len(dropping) < len(hops):
-            self.skip(phrase("copies-after-deduplication"))
-        sources = tuple((0,) if node in dropping else preceding for node, preceding in enumerate(flow.sources))
-        key = flow._replace(sources=sources), False
+    def _has_plain_cycle(self, query: OrderQuery) -> bool:
+        """Return whether a flow from one origin has a cycle without a ``deduplicated`` hop."""
+        sources = tuple((0,) if node in query.droppable else preceding for node, preceding in enumerate(query.sources))
+        key = HopGraph(sources, ()), False
         if key not in self._answers:
             self._answers[key] = self._solve(*key)
-        return self._answers[key] is not None
+        return self._answers[key] is None
+
+    def _agrees_on_orders(
+        self, relay: Relay, hops: Sequence[UnrolledHop], query: OrderQuery, claims: Iterable[OrderClaim]
+    ) -> bool:
+        """Return whether the solver confirms claims about the orders of arrival. Raises `_NotEncoded`."""
+        is_too_large = self._engines.engine != "smt" and len(query.sources) > _MAX_ORDER_NODES
+        if is_too_large or not (is_encodable(relay, hops) and has_integers(self._engines.solver)):
+            raise _NotEncoded
+        key = query, tuple(claims)
+        if key not in self._orders:
+            self._orders[key] = all_hold(self._open(query.script()), key[1])
+        return self._orders[key]
 
     def _solve(self, flow: HopGraph, counting: bool) -> list[int] | None:
         """Return the places that receive two copies, or None if the flow loops."""

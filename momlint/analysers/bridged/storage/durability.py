@@ -28,8 +28,9 @@ from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.classes import Passed, TopicClass
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
-from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, Spot, sends
-from momlint.analysers.bridged.search.states import Path
+from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, sends
+from momlint.analysers.bridged.search.orders import Orders
+from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck, OutageClaim
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
@@ -212,7 +213,24 @@ class _Check:
                     claims.append(OutageClaim(lost, connection))
                     if stated.state == "lost":
                         claims.append(OutageClaim(lost._replace(arrives=is_doubtful), connection, certainly=False))
+            if arrivals.has_race:
+                safe = [number for number in origins if (origins[number] & ~exposed[number]) >> source & 1]
+                self._require_every_order(followed, source, safe)
         return chain(claims, safe_routes(followed, origins, exposed))
+
+    def _require_every_order(self, followed: Followed, source: int, subscribers: Collection[int]) -> None:
+        """Raise `TooLarge` if the order of arrival decides whether some routes survive an outage."""
+        topic_class, usual = followed.found, followed.arrivals.orders_from(source)
+        targets = [followed.accepted[number] for number in subscribers]
+        targets = [spots for spots in targets if usual.missing(spots) is None]
+        if not targets:
+            return
+        steps = (step for outgoing in topic_class.steps.values() for step in outgoing)
+        for connection in dict.fromkeys(map(self.connection, steps)):
+            states = self.follow(topic_class, source, connection, certainly=True)
+            orders = Orders(self._relay, graph_of(states), [copy.spot for copy, _ in states])
+            if any(orders.missing(spots) is not None for spots in targets):
+                raise TooLarge
 
     def _lowers(self, path: Path) -> bool:
         """Return whether a path may lower a message to QoS 0."""
