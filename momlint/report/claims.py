@@ -235,11 +235,14 @@ def _methods(proof: Proof, verdict: Verdict) -> Iterator[str]:
     """Yield how much of a proof a solver confirmed, or else the methods that made it."""
     # Each engine that is not listed is the SMT solver, such as ``smt`` or ``smt by cvc5``.
     names = {engine: _ENGINES.get(engine, proof.solver) for engine in proof.engines}
+    reliance = _reliance(verdict)
     if proof.decided_twice:
         solvers = dict.fromkeys(name for engine, name in names.items() if engine not in ("graph", "ctl"))
-        yield f"{joined([*solvers])} confirmed {_confirmed_extent(proof, verdict)}{_reliance(verdict)}."
+        confirmed = f"{joined([*solvers])} confirmed {_confirmed_extent(proof, verdict)}"
+        yield f"{confirmed}, but relied {reliance}." if reliance else f"{confirmed}."
     elif names:
-        yield f"Checked by {joined([*dict.fromkeys(names.values())])}."
+        checked = f"Checked by {joined([*dict.fromkeys(names.values())])}."
+        yield f"{checked} {proof.solver} relied {reliance}." if reliance else checked
     if len(names) > 1 and (unconfirmed := [*dict.fromkeys(proof.unconfirmed)]):
         more = [f"{len(unconfirmed) - _MAX_UNCONFIRMED:,} more"] if len(unconfirmed) > _MAX_UNCONFIRMED else []
         yield f"Not cross-checked: {'; '.join(unconfirmed[:_MAX_UNCONFIRMED] + more)}."
@@ -259,7 +262,7 @@ def _confirmed_extent(proof: Proof, verdict: Verdict) -> str:
 
 
 def _reliance(verdict: Verdict) -> str:
-    """Return a clause about the work that the solver took as given, or an empty string."""
+    """Name the work that the solver took as given, as in ``on a reduced network``, or return an empty string."""
     solved = [entry for entry in verdict.properties if entry.solver is not SolverCheck.NONE]
     nouns_by_scope: dict[str, list[str]] = {}
     for work, noun in _TRUSTED.items():
@@ -268,4 +271,4 @@ def _reliance(verdict: Verdict) -> str:
             scope = f" for {joined(names)}" if len(names) < len(solved) else ""
             nouns_by_scope.setdefault(scope, []).append(noun)
     clauses = [f"on {joined(nouns)}{scope}" for scope, nouns in nouns_by_scope.items()]
-    return f", but relied {', and '.join(clauses)}" if clauses else ""
+    return ", and ".join(clauses)

@@ -7,6 +7,7 @@ yields_to:
   MOM302: [row]
   MOM303: [row]
   MOM306: [row]
+  MOM307: [row]
   MOM403: [row]
   MOM404: [row]
   MOM409: [row]

@@ -6,6 +6,7 @@ since: "0.1.0"
 yields_to:
   MOM302: [hop]
   MOM303: [hop, broker]
+  MOM307: [row]
   MOM403: [row, hop]
   MOM404: [row, hop]
   MOM405: [hop, broker]

@@ -20,6 +20,7 @@ MOM303: E black-hole
 MOM304: E next-hop-not-neighbour
 MOM305: W detour
 MOM306: W latent-fault
+MOM307: W tie-loses-message
 MOM401: E scenario-clash
 MOM402: E failure-without-scenario
 MOM403: E route-uses-failed-element

@@ -33,8 +33,25 @@ def record_findings(ledger: Ledger, drafts: Iterable[Draft]) -> None:
     for draft in drafts:
         if draft.code == "MOM402":
             ledger.leave_unchecked("a failure that must be checked has no scenario")
+        elif draft.code == "MOM307" and draft.affected is not None:
+            # A finding about other topics may supersede this one.
+            ledger.leave_unchecked("its delivery depends on a tie", draft.affected.topics)
         elif draft.code in _NAMING_TOPICS and draft.affected is not None:
             ledger.violate(draft.code, draft.affected.topics)
+
+
+def needed_rules(context: CheckContext) -> list[str]:
+    """Return the codes of the rules that a proof of delivery needs, besides those that follow the next hops."""
+    topology = context.topology
+    has_tolerance, has_colours = topology.tolerate is not None, topology.colours_declared
+    needed = {
+        "MOM301": has_colours,
+        "MOM307": context.ties_may_lose,
+        "MOM402": topology.needs_all_colours and (has_tolerance or context.rows_are_recovery),
+        "MOM502": has_tolerance or (has_colours and context.keeps),
+        "MOM503": has_tolerance or has_colours,
+    }
+    return [code for code, is_needed in needed.items() if is_needed]
 
 
 def record_skipped(ledger: Ledger, context: CheckContext, selects: Callable[[str], bool]) -> None:
@@ -42,15 +59,8 @@ def record_skipped(ledger: Ledger, context: CheckContext, selects: Callable[[str
     topology = context.topology
     if not context.asked_arrival:
         ledger.leave_unchecked("no selected rule checks delivery")
-    has_tolerance, has_colours = topology.tolerate is not None, topology.colours_declared
-    needed = {
-        "MOM301": has_colours,
-        "MOM402": topology.needs_all_colours and (has_tolerance or context.rows_are_recovery),
-        "MOM502": has_tolerance or (has_colours and context.keeps),
-        "MOM503": has_tolerance or has_colours,
-    }
-    for code, is_needed in needed.items():
-        if is_needed and not selects(code):
+    for code in needed_rules(context):
+        if not selects(code):
             ledger.leave_unchecked(f"{code} is not selected")
     budgeted = {
         "MOM601": [topic.name for topic in topology.topics if topic.has_latency_budget],

@@ -119,6 +119,8 @@ class RoutedAnalysis:
         self._assumed: dict[str, int] = {}
         #: The undecided queries of specifications and custom rules, which no entry of ``topics`` needs.
         self._unrelated: list[tuple[str, str]] = []
+        #: The rules that ran and found nothing, not even a finding that another supersedes.
+        self._silent: set[str] = set()
         needs = Needs.of(len(topology.brokers), topology.topics)
         implied: tuple[FailedElements, ...] = ()
         unchecked_failures, is_selective = 0, False
@@ -163,6 +165,8 @@ class RoutedAnalysis:
             run = self._run_unrelated if name.family == "spec" else self._run
             drafts = run(name.code, name.check("momlint.analysers.routed.checks"))
             record_findings(self._ledger, drafts)
+            if not drafts:
+                self._silent.add(name.code)
             about_budgets += drafts if name.family == "budget" else ()
             yield from drafts
         self._run_accounting()
@@ -252,6 +256,8 @@ class RoutedAnalysis:
 
     def outcome(self, found: Collection[str]) -> Outcome:
         """Return the counts, proof results, report sections and any MOM901 or MOM902 findings."""
+        from momlint.analysers.routed.second_opinion import confirm_delivery
+
         context, ask, request = self.context, self.context.ask, self.request
         topology, overlay = context.topology, context.overlay
         seconds = request.timeout or QUESTION_SECONDS
@@ -262,6 +268,7 @@ class RoutedAnalysis:
         # An undecided query or rule might hide a violation of `tolerate`.
         meets_tolerance = checked and not ask.undecided and context.meets_tolerance(silent)
         ask.settle()
+        confirm_delivery(context, self._silent)
         requirements = self._checked_requirements()
         bounds = self._record_protocol_check()
         outcome = Outcome(

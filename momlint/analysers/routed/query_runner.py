@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.smv.engine import SmvEngine
     from momlint.analysers.temporal.result import SpecResult
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
-    from momlint.model.topology.resolved import Spec
+    from momlint.model.topology.resolved import Spec, Topology
 
 T = TypeVar("T")
 
@@ -135,8 +135,10 @@ class QueryRunner:
     #: What the query with each subject leaves undecided if it gives up. By default, that is every topic.
     scopes: dict[str, UndecidedScope] = field(default_factory=dict)
     _waiting: list[_PendingCheck] = field(default_factory=list)
-    #: The delivery queries that both engines have proved.
-    _arriving: list[tuple[Decide, Credit]] = field(default_factory=list)
+    #: The delivery and connectivity queries that the first engine has proved since the last `settle`.
+    _proved: list[Decide] = field(default_factory=list)
+    #: The `cpu_seconds` at which the cross-checks must end.
+    _deadline: float = 0.0
     _graph_gave_up: bool = False
 
     def __call__(self, overlay: Overlay, question: RoutingQuery, subject: str) -> Verdict:
@@ -162,10 +164,9 @@ class QueryRunner:
         self.engines_used |= answer.engines
         self.undecided += [(request.subject, reason) for reason in answer.undecided]
         self.disagreements += [Disagreement(request.subject, details) for details in answer.disagreements]
-        credit = answer.credit or Credit()
-        add_credit(self.credits, request.properties, credit)
-        if answer.confirmed and not answer.failing.size:
-            self._arriving.append((request, credit))
+        add_credit(self.credits, request.properties, answer.credit or Credit())
+        if not answer.undecided and not answer.failing.size:
+            self._proved.append(request)
 
     def confirm(self, request: EngineRequest[Answer], answer: Answer) -> None:
         """Record an answer that the rules found by graph search, and queue it for `settle`."""
@@ -252,6 +253,8 @@ class QueryRunner:
             self.undecided += [(request.subject, reason) for reason in parts.undecided]
             add_credit(self.credits, request.properties, Credit((engine.name,)))
             return answer if not isinstance(answer, QueryUndecided) else request.unanswered(answer)
+        if isinstance(request, Decide) and isinstance(answer, QueryProved):
+            self._proved.append(request)
         # Queue the first engine's answer for a cross-check, or let the SMT engine take over if there is no answer.
         if self.engine == "auto" and request.is_confirmable(engine.name):
             passed = cpu_seconds() - began
@@ -282,33 +285,40 @@ class QueryRunner:
     def settle(self) -> None:
         """Run the queued cross-checks. They share one time limit, and the original answer stands if it expires.
 
-        Delivery queries about disjoint pairs are merged, because solver start-up dominates small queries. Delivery
-        implies connectivity, so the connectivity query is skipped when both engines prove delivery.
+        Delivery queries about disjoint pairs are merged, because solver start-up dominates small queries.
         """
+        self._drop_implied()
         waiting, self._waiting = self._waiting, []
-        deadline = cpu_seconds() + (self.timeout or QUESTION_SECONDS)
+        self._deadline = cpu_seconds() + (self.timeout or QUESTION_SECONDS)
         merged_queries, rest = joined([pending.request for pending in waiting])
         pending_of = {id(pending.request): pending for pending in waiting}
-        arriving = self._arriving
         for merged, parts in merged_queries:
             answer = merged.of_parts([pending_of[id(part)].found for part in parts])
             seconds = min(pending_of[id(part)].seconds for part in parts)
-            second = self._cross_check(merged, answer, seconds, deadline)
+            second = self._cross_check(merged, answer, seconds)
             if second.difference is not None and len(parts) > 1:
                 # Rerun the merged queries separately to find the one at fault.
                 rest = [*parts, *rest]
                 continue
             for part in parts:
                 self._record(pending_of[id(part)], second)
-            if second.difference is None and isinstance(answer, QueryProved):
-                arriving.append((merged, second.credit))
         for request in rest:
             pending = pending_of[id(request)]
-            credit = next((credit for merged, credit in arriving if request.follows_from(merged)), None)
-            if credit is not None:
-                self._record(pending, _SecondAnswer(request.difference(pending.found, QueryProved()), credit))
-            else:
-                self._record(pending, self._cross_check(request, pending.found, pending.seconds, deadline))
+            self._record(pending, self._cross_check(request, pending.found, pending.seconds))
+
+    def _drop_implied(self) -> None:
+        """Forget each proved connectivity query that follows from a proof of delivery, so that no count includes it."""
+        proved, self._proved = self._proved, []
+        for request in proved:
+            if any(map(request.follows_from, proved)):
+                self.questions -= 1
+                self._waiting = [pending for pending in self._waiting if pending.request is not request]
+
+    def delivery_fault(
+        self, topology: Topology, overlay: Overlay, standbys: Sequence[Sequence[int]]
+    ) -> str | QueryUndecided | None:
+        """Run `SmtEngine.delivery_fault` in the time that `settle` has left."""
+        return self._smt(max(self._deadline - cpu_seconds(), 0)).delivery_fault(topology, overlay, standbys)
 
     def _record(self, pending: _PendingCheck, second: _SecondAnswer) -> None:
         """Record a result of `_cross_check`."""
@@ -329,11 +339,9 @@ class QueryRunner:
         if second.difference is not None:
             self.disagreements.append(Disagreement(request.subject, second.difference))
 
-    def _cross_check(
-        self, request: EngineRequest[Answer], answer: Answer, seconds: float, deadline: float
-    ) -> _SecondAnswer:
+    def _cross_check(self, request: EngineRequest[Answer], answer: Answer, seconds: float) -> _SecondAnswer:
         """Let the SMT engine repeat a request, and compare its answer."""
-        seconds = max(min(seconds, deadline - cpu_seconds()), 0)
+        seconds = max(min(seconds, self._deadline - cpu_seconds()), 0)
         engine = self._smt(seconds, self._witnesses() if self.engine == "auto" else None)
         self.engines_used.add(engine.name)
         by_witness = Credit((engine.name,), SolverCheck.WITNESS).trusting(Trusted.PATHS)

@@ -51,6 +51,8 @@ class Choices:
     brokers: set[int] = field(default_factory=set)
     #: The only path, if the message has no choice and arrives.
     path: tuple[Arc, ...] | None = None
+    #: The brokers that may choose a next hop which is down or does not accept the message.
+    dropping: set[int] = field(default_factory=set)
 
     def remaining(self, measure: Measure) -> dict[int, int]:
         """Return the longest way to the destination from each broker that has one.
@@ -191,31 +193,42 @@ class PathSearch:
     def _cases_of_route(
         self, towards: Towards, budget: Budget, publisher: Server, subscriber: Server
     ) -> Iterator[RouteCase]:
-        colours = self._serving(publisher) & self._serving(subscriber)
+        colours = self.serving(publisher) & self.serving(subscriber)
         for has_failure, limit in ((False, budget.normal), (True, budget.failure)):
             part = colours & (self._with_failure if has_failure else ~self._with_failure)
             if limit is not None and part:
                 source = publisher.broker
                 key = source, part
                 if key not in self._known:
-                    self._known[key] = Branches(list(self._branches(towards, source, part, has_failure=has_failure)))
+                    parts = self._branches(towards, source, part, has_failure=has_failure)
+                    self._known[key] = Branches([(first_colour(alike), choices) for alike, choices in parts])
                 yield RouteCase(limit, (publisher.home, subscriber.home), source, self._known[key])
 
-    def _serving(self, server: Server) -> int:
+    def working(self, broker: int) -> int:
+        """Return the colours in which a broker is up."""
+        return self._colours & ~self._failing_broker.get(broker, 0)
+
+    def serving(self, server: Server) -> int:
         """Return the colours in which a broker serves the clients of its `home`."""
-        colours = self._colours & ~self._failing_broker.get(server.broker, 0)
+        colours = self.working(server.broker)
         for preferred in server.after:
             colours &= self._failing_broker.get(preferred, 0)
         return colours
 
+    def divided(self, towards: Towards, source: int, colours: int) -> Iterator[tuple[int, Choices]]:
+        """Divide some colours into parts in which a message has the same choices. Normal operation comes first."""
+        for has_failure, part in ((False, colours & ~self._with_failure), (True, colours & self._with_failure)):
+            if part:
+                yield from self._branches(towards, source, part, has_failure=has_failure)
+
     def _branches(
         self, towards: Towards, source: int, colours: int, *, has_failure: bool
     ) -> Iterator[tuple[int, Choices]]:
-        """Divide some colours into parts in which a message has the same choices. Yield the first colour of each."""
+        """Like `divided`, for colours that all have a failure or all have none."""
         if self.model.has_recovery:
             while colours:
-                colour = _first(colours)
-                yield colour, towards.by_recovery_tables(source, colour)
+                colour = first_colour(colours)
+                yield 1 << colour, towards.by_recovery_tables(source, colour)
                 colours &= colours - 1
             return
         waiting = [(NOTHING_FAILED, colours)]
@@ -231,7 +244,7 @@ class PathSearch:
                     waiting.append((failed._replace(brokers=failed.brokers | {broker}), part))
                     colours &= ~part
             if colours:
-                yield _first(colours), choices
+                yield colours, choices
 
 
 class Towards:
@@ -270,6 +283,8 @@ class Towards:
                 next_hops = list(dict.fromkeys(arc.head for arc in self._shortest_arcs(broker, known_failed)))
                 computing.append(broker)
             choices.steps[broker] = self._taken(broker, next_hops, failed)
+            if len({arc.head for arc in choices.steps[broker]}) < len(next_hops):
+                choices.dropping.add(broker)
             waiting += (arc.head for arc in choices.steps[broker])
         supporting = [arc for arcs in choices.steps.values() for arc in arcs]
         if static:  # The shortest paths decide a next hop, even where a static route then leaves them.
@@ -296,8 +311,7 @@ class Towards:
     def by_recovery_tables(self, source: int, colour: int) -> Choices:
         """Follow a message through the recovery tables of a colour."""
         overlay = self._model.overlay
-        links, brokers = np.flatnonzero(overlay.failed_link[colour]), np.flatnonzero(overlay.failed_broker[colour])
-        failed = Failed(frozenset(links.tolist()), frozenset(brokers.tolist()))
+        failed = failed_in(overlay, colour)
         choices = Choices(source, self.dest, {self.dest: []})
         broker = source
         while broker not in choices.steps:
@@ -306,6 +320,18 @@ class Towards:
             if choices.steps[broker]:
                 broker = next_hop
         return choices
+
+    def detours(self, path: Sequence[int], failed: Failed) -> tuple[int, ...]:
+        """Return the brokers of a path whose static route applies and starts no shortest path."""
+        static = self._model.static_routes.get(self.dest, {})
+        known_failed = failed if self._model.topology.heals else NOTHING_FAILED
+        brokers = []
+        for broker in path:
+            applies = broker in static and not self._is_withdrawn(broker, static[broker], failed)
+            shortest = {arc.head for arc in self._shortest_arcs(broker, known_failed)}
+            if applies and static[broker] not in shortest:
+                brokers.append(broker)
+        return tuple(brokers)
 
     def _is_withdrawn(self, broker: int, next_hop: int, failed: Failed) -> bool:
         parallel = self._model.hops[broker].get(next_hop, ())
@@ -359,6 +385,12 @@ class Towards:
         return arcs
 
 
+def failed_in(overlay: Overlay, colour: int) -> Failed:
+    """Return the links and brokers that are down in a colour."""
+    links, brokers = np.flatnonzero(overlay.failed_link[colour]), np.flatnonzero(overlay.failed_broker[colour])
+    return Failed(frozenset(links.tolist()), frozenset(brokers.tolist()))
+
+
 def _mask(is_member: NDArray[np.bool_]) -> int:
     return int.from_bytes(np.packbits(is_member, bitorder="little").tobytes(), "little")
 
@@ -368,5 +400,6 @@ def _masks(failed: NDArray[np.bool_]) -> dict[int, int]:
     return {element: _mask(failed[:, element]) for element in np.flatnonzero(failed.any(axis=0)).tolist()}
 
 
-def _first(colours: int) -> int:
+def first_colour(colours: int) -> int:
+    """Return the lowest member of a set of colours."""
     return (colours & -colours).bit_length() - 1

@@ -130,8 +130,11 @@ class BudgetModel:
     def servers(self, budget: Budget, role: Role) -> list[Server]:
         """Return each broker that may serve the publishers or the subscribers of a budget's topic."""
         topic = self.topology.topics[budget.topic]
+        return self.servers_of(topic.publishers if role == "publishers" else topic.subscribers, role)
+
+    def servers_of(self, homes: Iterable[int], role: Role) -> list[Server]:
+        """Return each broker that may serve the publishers or the subscribers of some brokers."""
         servers: list[Server] = []
-        homes = topic.publishers if role == "publishers" else topic.subscribers
         for home in homes:
             if (home, role) not in self._servers:
                 candidates = (home, *targets_of(self.topology.takeover, home, role))
@@ -159,7 +162,7 @@ class BudgetModel:
             return routes
         for row in self.topology.table_rows:
             for dest in row.destinations:
-                if dest != row.location and dest in self.by_destination:
+                if dest != row.location:
                     routes.setdefault(dest, {}).setdefault(row.location, row.via)
         return routes
 
@@ -185,7 +188,7 @@ class BudgetModel:
 
     def may_tie(self, measure: Measure) -> bool:
         """Return whether two equally cheap paths may differ in a measure."""
-        if self.computes_routes and self.static_routes:
+        if self.computes_routes and not self.static_routes.keys().isdisjoint(self.by_destination):
             return True
         if self.computes_routes:
             return any(

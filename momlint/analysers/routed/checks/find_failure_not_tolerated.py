@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.diagnosis.subjects import FIXED_ROUTES
 from momlint.analysers.routed.diagnosis.topic_cuts import TopicCuts
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.following import walk
@@ -279,6 +280,7 @@ def static_route_failures(
         witness=witness,
         affected=Affected(context.topics_of(pairs), len(pairs)),
         related=context.cutting.declared(failed),
+        about=[frozenset([FIXED_ROUTES])],
     )
 
 
@@ -309,21 +311,28 @@ def _in_colours(context: CheckContext, pairs: NDArray[np.int64], colours: int) -
         witness=witness,
         affected=Affected(context.topics_of(pairs), len(pairs)),
         related=context.colour_defined(witness),
+        about=[frozenset([FIXED_ROUTES])],
     )
 
 
-def _lost_under_tolerated_failures(context: CheckContext, tolerate: Tolerate) -> _Lost:
-    """Return the deliveries over static routes that tolerated failures break.
+def path_breaking_failures(context: CheckContext, tolerate: Tolerate) -> list[tuple[int, ...]]:
+    """Return the tolerated failures to check if the routes stay fixed.
 
     A combined failure breaks a path only if one element breaks it alone, or if it removes all parallel links of a hop.
     Checking those two cases is therefore enough.
     """
+    elements = context.cutting.elements
+    singles = [(element,) for element in elements.within(tolerate)]
+    return [*singles, *_failures_of_whole_hops(context.overlay, elements, tolerate)]
+
+
+def _lost_under_tolerated_failures(context: CheckContext, tolerate: Tolerate) -> _Lost:
+    """Return the deliveries over static routes that tolerated failures break."""
     cutting, overlay = context.cutting, context.overlay
     nothing = np.empty(0, np.int64)
-    asked: list[tuple[int, ...]] = [(element,) for element in cutting.elements.within(tolerate)]
+    asked = path_breaking_failures(context, tolerate)
     if not asked:
         return _Lost([], nothing, nothing)
-    asked += _failures_of_whole_hops(overlay, cutting.elements, tolerate)
     # Colour 0 is normal operation, and colour i + 1 is the failure ``asked[i]``.
     static = with_failures(overlay, cutting.elements, [(), *asked])
     colours = np.arange(static.colours, dtype=np.int32)

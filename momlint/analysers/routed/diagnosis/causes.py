@@ -283,6 +283,11 @@ class Causes:
 
         return undelivered_after_failover(self.context)
 
+    @property
+    def asked_failover(self) -> bool:
+        """Return whether any rule has computed `lost_after_failover`."""
+        return "lost_after_failover" in self.__dict__
+
     # -- testing single hops -----------------------------------------------------------------------------------------
 
     def hop_is_broken(self, at: int, to: int) -> bool:

@@ -60,7 +60,7 @@ class CheckContext(EngineResults):
             return self
         from momlint.analysers.routed.diagnosis.budget_scope import budget_scope
 
-        scope = budget_scope(self._budget_model, self.twins, self.ask.spread)
+        scope = budget_scope(self.model, self.twins, self.ask.spread)
         self.leave_budgets_undecided(scope.unfinished)
         if scope.incomplete:
             self.ask.leave_too_many(
@@ -97,8 +97,17 @@ class CheckContext(EngineResults):
     def _has_budgets(self) -> bool:
         return any(topic.has_latency_budget or topic.max_hops is not None for topic in self.topology.topics)
 
+    @property
+    def ties_may_lose(self) -> bool:
+        """Return whether computed next hops meet static routes, or stay fixed after a failure."""
+        topology = self.topology
+        if topology.protocol != "shortest-path" or self.rows_are_recovery or topology.recovery_file is not None:
+            return False
+        return self.has_rows or self.assumed == "keep"
+
     @cached_property
-    def _budget_model(self) -> BudgetModel:
+    def model(self) -> BudgetModel:
+        """Return the routing rules, for the searches that follow every equally short path."""
         from momlint.analysers.routed.budgets.model import BudgetModel
 
         return BudgetModel(self.topology, self.overlay)
@@ -150,7 +159,7 @@ class CheckContext(EngineResults):
         omitted = set() if self.twins is None else self.twins.omitted
         ask = self.ask
         return LongestPaths(
-            self._budget_model,
+            self.model,
             budgeted.overlay,
             budgeted.all_colours,
             omitted,

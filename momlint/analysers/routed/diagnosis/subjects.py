@@ -16,6 +16,9 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.blame import TableEntry
     from momlint.findings import Subject
 
+#: The routes that stay unchanged after a failure.
+FIXED_ROUTES: Subject = ("fixed-routes", 0)
+
 
 def row(number: int) -> Subject:
     """Identify a configured route, for deduplicating findings."""

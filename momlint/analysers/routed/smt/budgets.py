@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
 from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery, Server
+from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.distances import too_far
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
 from momlint.analysers.solving.choose import open_session
@@ -69,26 +70,23 @@ class Overrun(NamedTuple):
     routes: list[LimitedRoute]
 
 
-class BudgetScript:
-    """The data of ``budgets.smt2.j2`` for one destination. It omits the brokers that make no choice."""
+class RouteScript:
+    """The data from which ``budgets.smt2.j2`` derives the paths to `dest`. It omits the brokers that make no choice."""
 
-    def __init__(self, model: BudgetModel, dest: int, served: Sequence[tuple[Budget, Server]]) -> None:
+    #: Whether the script measures the latency and the hops of a path.
+    has_time = has_hops = False
+
+    def __init__(
+        self, model: BudgetModel, dest: int, publishers: Sequence[Server], subscribers: Sequence[Server]
+    ) -> None:
         self._model = model
         self.dest = dest
-        self.unit = written(model.unit)
-        subscribers: dict[Budget, list[Server]] = {}
-        for budget, server in served:
-            subscribers.setdefault(budget, []).append(server)
-        publishers = {budget: model.servers(budget, "publishers") for budget in subscribers}
-        servers = [server for ends in (*publishers.values(), *subscribers.values()) for server in ends]
-        sources = sorted({server.broker for ends in publishers.values() for server in ends})
+        servers = [*publishers, *subscribers]
+        sources = sorted({server.broker for server in publishers})
         self._arcs = model.arcs_towards(dest, sources)
 
         self.computes = model.computes_routes
         self.has_routes = model.leaves_shortest_paths(dest)
-        self.has_time = any(budget.measure == "latency" for budget in subscribers)
-        # The hop counts also keep configured routes from closing a cycle.
-        self.has_hops = self.has_routes or any(budget.measure == "hops" for budget in subscribers)
         if self.has_routes:
             chains: list[tuple[Arc, ...]] = [(arc,) for arc in self._arcs]
             self.scenarios = ScenarioChoice(model, range(len(model.topology.links)), range(len(model.hops)))
@@ -104,15 +102,6 @@ class BudgetScript:
         self.leaving: dict[int, list[int]] = {broker: [] for broker in self.brokers if broker != dest}
         for number, arc in enumerate(self.arcs):
             self.leaving[arc.tail].append(number)
-        self.overruns = [
-            Overrun(
-                f"over_{budget.measure}_{budget.topic}",
-                budget,
-                subscribed=[self.scenarios.serves(server) for server in ends],
-                routes=list(self._limited_routes(budget, publishers[budget])),
-            )
-            for budget, ends in subscribers.items()
-        ]
 
     def _script_arc(self, chain: Sequence[Arc]) -> ScriptArc:
         down = self.scenarios.any_down([arc.link for arc in chain], [chain[0].tail, *(arc.head for arc in chain)])
@@ -125,12 +114,6 @@ class BudgetScript:
             down=down,
             known_down=down if self._model.topology.heals else "false",
         )
-
-    def _limited_routes(self, budget: Budget, publishers: Sequence[Server]) -> Iterator[LimitedRoute]:
-        for server in publishers:
-            for condition, limit in self.scenarios.limits(budget, server).items():
-                room = limit - self._model.start(budget.measure, server.broker)
-                yield LimitedRoute(condition, server.broker, str(room) if room >= 0 else f"(- {-room})")
 
     @property
     def least_distances(self) -> list[tuple[int, int]]:
@@ -148,10 +131,8 @@ class BudgetScript:
     @property
     def next_hops(self) -> Iterator[NextHop]:
         """Yield the conditions on each pair of neighbours."""
-        recovery_routes = self._recovery_routes() if self._model.has_recovery else {}
         for broker, numbers in self.leaving.items():
-            routes = recovery_routes[broker] if self._model.has_recovery else self._static_route(broker)
-            computed = "failure" if self._model.replaces_tables else f"(not {any_of(list(routes.values()))})"
+            routes, computed = self.configured[broker], self.computed(broker)
             parallel: dict[int, dict[int, Arc]] = {}
             for number in numbers:
                 parallel.setdefault(self._arcs[number].head, {})[number] = self._arcs[number]
@@ -161,6 +142,17 @@ class BudgetScript:
                     cheaper = [self.scenarios.arc_down(other) for other in arcs.values() if other.cost < arc.cost]
                     guarded.append((number, all_of(cheaper)))
                 yield NextHop(routes.get(head, "false"), computed, guarded)
+
+    @cached_property
+    def configured(self) -> dict[int, dict[int, str]]:
+        """Return the configured next hops of each broker, with the term that each applies."""
+        if self._model.has_recovery:
+            return self._recovery_routes()
+        return {broker: self._static_route(broker) for broker in self.leaving}
+
+    def computed(self, broker: int) -> str:
+        """Return the term that a broker uses a computed next hop, provided that brokers compute any."""
+        return "failure" if self._model.replaces_tables else f"(not {any_of(self.configured[broker].values())})"
 
     def _static_route(self, broker: int) -> dict[int, str]:
         """Return the next hop of a broker's static route, if it has one, with the term that it applies."""
@@ -192,6 +184,37 @@ class BudgetScript:
             routes[broker] = {via: any_of(conditions) for via, conditions in terms.items()}
         return routes
 
+
+class BudgetScript(RouteScript):
+    """The data of ``budgets.smt2.j2`` for the budgets of one destination."""
+
+    def __init__(self, model: BudgetModel, dest: int, served: Sequence[tuple[Budget, Server]]) -> None:
+        subscribers: dict[Budget, list[Server]] = {}
+        for budget, server in served:
+            subscribers.setdefault(budget, []).append(server)
+        publishers = {budget: model.servers(budget, "publishers") for budget in subscribers}
+        all_publishers = [server for servers in publishers.values() for server in servers]
+        super().__init__(model, dest, all_publishers, [server for _, server in served])
+        self.unit = written(model.unit)
+        self.has_time = any(budget.measure == "latency" for budget in subscribers)
+        # The hop counts also keep configured routes from closing a cycle.
+        self.has_hops = self.has_routes or any(budget.measure == "hops" for budget in subscribers)
+        self.overruns = [
+            Overrun(
+                f"over_{budget.measure}_{budget.topic}",
+                budget,
+                subscribed=[self.scenarios.serves(server) for server in ends],
+                routes=list(self._limited_routes(budget, publishers[budget])),
+            )
+            for budget, ends in subscribers.items()
+        ]
+
+    def _limited_routes(self, budget: Budget, publishers: Sequence[Server]) -> Iterator[LimitedRoute]:
+        for server in publishers:
+            for condition, limit in self.scenarios.limits(budget, server).items():
+                room = limit - self._model.start(budget.measure, server.broker)
+                yield LimitedRoute(condition, server.broker, str(room) if room >= 0 else f"(- {-room})")
+
     def topic_name(self, budget: Budget) -> str:
         """Return the name of a budget's topic, in a form that is safe in a comment."""
         return ascii(self._model.topology.topics[budget.topic].name)
@@ -199,6 +222,15 @@ class BudgetScript:
     def text(self, names: CommentNames | None = None) -> str:
         """Render the script, with comments if `names` is given."""
         return template("budgets.smt2.j2").render(s=self, names=names)
+
+
+def check_stubs(model: BudgetModel) -> None:
+    """Raise `WrongWitness` if a path could lead through a broker that the scripts omit as a stub."""
+    for index, broker in enumerate(model.topology.brokers):
+        if model.is_stub[index] and broker.transit:
+            neighbours = {*model.hops[index], *(arc.tail for arc in model.arcs_into[index])}
+            if len(neighbours) > 1:
+                raise WrongWitness(f"graph alone takes broker index {index} for a leaf")
 
 
 def _chains(arcs: Sequence[Arc], ends: Collection[int]) -> list[tuple[Arc, ...]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from copy import copy
+from dataclasses import replace
 from typing import TYPE_CHECKING, Self
 
 import numpy as np
@@ -11,7 +12,13 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.questions.failures import CutSearch
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted
 from momlint.analysers.routed.questions.witness import WrongWitness
-from momlint.analysers.routed.smt.expected import expected_budget_seconds, expected_distance_seconds
+from momlint.analysers.routed.smt.expected import (
+    configured_destinations,
+    expected_budget_seconds,
+    expected_delivery_seconds,
+    expected_distance_seconds,
+    expected_run_seconds,
+)
 from momlint.analysers.routed.smt.solve import failing
 from momlint.analysers.solving.choose import DEFAULT, has_integers, open_session
 from momlint.analysers.solving.limits import GaveUp, SolverLimits
@@ -34,7 +41,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.smt.entries import EntryGraph
     from momlint.analysers.routed.smt.script_data import CutScript, PathScript
     from momlint.analysers.solving.session import SolverSession
-    from momlint.model.topology.resolved import Tolerate
+    from momlint.model.topology.resolved import Tolerate, Topology
 
 #: z3 resource units that one call may use when the user sets no limit: about a minute of one core.
 DEFAULT_RLIMIT = 300_000_000
@@ -114,6 +121,24 @@ class SmtEngine:
         except GaveUp as reason:
             return QueryUndecided(str(reason))
 
+    def delivery_fault(
+        self, topology: Topology, overlay: Overlay, standbys: Sequence[Sequence[int]]
+    ) -> str | QueryUndecided | None:
+        """Search the topology itself for a lost message, unless that would double the run. See `first_fault`."""
+        seconds, dests = expected_run_seconds(overlay), configured_destinations(topology)
+        if expected_delivery_seconds(topology, dests) >= seconds or (dests and not has_integers(self._solver)):
+            return QueryUndecided(phrase("search-too-large"))
+        from momlint.analysers.routed.budgets.model import BudgetModel
+        from momlint.analysers.routed.smt.delivery import first_fault
+
+        limits = replace(self._limits(), rlimit=min(self._rlimit, rlimit_of(seconds)))
+        try:
+            return first_fault(BudgetModel(topology, overlay), standbys, self._solver, limits)
+        except WrongWitness as refusal:
+            return str(refusal)
+        except GaveUp as reason:
+            return QueryUndecided(str(reason))
+
     def exceeded_budgets(self, paths: LongestPaths) -> frozenset[Budget] | QueryUndecided:
         """Return the budgets that some path exceeds in some scenario, with ties broken in any way."""
         limits = self._limits()
@@ -143,9 +168,10 @@ class SmtEngine:
 
     def _search_budgets(self, paths: LongestPaths, limits: SolverLimits) -> frozenset[Budget] | None:
         """Search for exceeded budgets, or return None to check a witness instead."""
-        from momlint.analysers.routed.smt.budgets import distance_queries, path_queries
+        from momlint.analysers.routed.smt.budgets import check_stubs, distance_queries, path_queries
 
         model = paths.model
+        check_stubs(model)
         unproved = set(model.budgets)
         seconds = expected_distance_seconds(model)
         if self._can_afford(model, seconds):

@@ -12,6 +12,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.smt.cutsets import singles
 from momlint.analysers.routed.smt.encode import template_of
+from momlint.model.topology.takeover import targets_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.failures import Survey
     from momlint.analysers.routed.questions.question import RoutingQuery
+    from momlint.model.topology.resolved import Topology
 
 #: CPU seconds, measured with bench/bench_smt.py on correct tables of 6 to 96 brokers and rounded up.
 PER_DESTINATION = 0.5e-3
@@ -38,6 +40,11 @@ _PER_ARC, _EASY_ARCS = 90e-6, 250
 _PER_DISTANCE = 10e-6
 #: CPU seconds of a search for two failures, for each squared number of brokers and arcs (bench/bench_driver.py).
 _PER_CUT = 1e-7
+#: CPU seconds of the scripts that derive delivery: each link, broker or client in the search for a separated route, and
+#: each link or broker in the search for a lost message. Beyond the easy size, the time grows with the square.
+_PER_SEPARATION, _EASY_SEPARATION = 200e-6, 1_000
+_PER_LOSS, _EASY_LOSS = 600e-6, 150
+_PER_CLIENT = 20e-6
 #: Each further simultaneous failure multiplies the time by about this factor.
 _PER_FAILURE = 9
 
@@ -108,7 +115,12 @@ def expected_distance_seconds(model: BudgetModel) -> float:
     routes = sum(
         len(model.servers(budget, "publishers")) * len(model.servers(budget, "subscribers")) for budget in model.budgets
     )
-    return _PER_DISTANCE * (len(model.arcs) + len(model.topology.colours) + routes) * routes * _failure_factor(model)
+    return (
+        _PER_DISTANCE
+        * (len(model.arcs) + len(model.topology.colours) + routes)
+        * routes
+        * _failure_factor(model.topology)
+    )
 
 
 def expected_budget_seconds(model: BudgetModel, asked: Collection[Budget]) -> float:
@@ -123,11 +135,30 @@ def expected_budget_seconds(model: BudgetModel, asked: Collection[Budget]) -> fl
         arcs = 2 * len(transit_arcs) if model.leaves_shortest_paths(dest) else branching_arcs
         arcs += 2 * sources + len(model.topology.colours)
         size += arcs * max(1, arcs / _EASY_ARCS) * sources**0.5
-    return _PER_ARC * size * _failure_factor(model)
+    return _PER_ARC * size * _failure_factor(model.topology)
 
 
-def _failure_factor(model: BudgetModel) -> int:
+def configured_destinations(topology: Topology) -> int:
+    """Count the required destinations whose messages may follow anything but the shortest working paths."""
+    homes = {home for topic in topology.topics for home in topic.subscribers} or set(range(len(topology.brokers)))
+    dests = homes.union(*(targets_of(topology.takeover, home, "subscribers") for home in homes))
+    if topology.protocol == "shortest-path" and topology.heals and topology.recovery_rows is None:
+        dests &= {dest for row in topology.table_rows for dest in row.destinations}
+    return len(dests)
+
+
+def expected_delivery_seconds(topology: Topology, dests: int) -> float:
+    """Estimate the CPU seconds of `SmtEngine.delivery_fault`, with a number of `configured_destinations`."""
+    size = len(topology.brokers) + len(topology.links) + len(topology.colours)
+    clients = sum(len(topic.publishers) + len(topic.subscribers) for topic in topology.topics)
+    searched = size * _failure_factor(topology)
+    separation = _PER_SEPARATION * size * max(1, searched / _EASY_SEPARATION)
+    loss = _PER_LOSS * size * max(1, searched / _EASY_LOSS)
+    return _PER_CLIENT * clients + separation + dests * loss
+
+
+def _failure_factor(topology: Topology) -> int:
     """Return how much longer a search takes than it does with a single failure."""
-    tolerate = None if model.has_recovery else model.topology.tolerate
+    tolerate = topology.tolerate if topology.recovery_rows is None else None
     failures = max((case.size for case in tolerate.cases), default=1) if tolerate is not None else 1
     return int(_PER_FAILURE ** min(max(failures - 1, 0), 20))

@@ -25,6 +25,7 @@ class ScenarioChoice:
     """The scenarios of a model, as far as they concern some `links` and `brokers`.
 
     - `causes`: for each of ``link_7`` and ``broker_3`` that can fail, the selectors and picks that fail it.
+    - `cases`: the selectors of ``tolerate``.
     - `failing`: the selectors and picks that fail anything.
     - `counters`: lists of symbols, each with the most that may be true.
     """
@@ -33,6 +34,7 @@ class ScenarioChoice:
         topology = model.topology
         self._links, self._brokers = links, brokers
         self.selectors: list[str] = []
+        self.cases: list[str] = []
         self.picks: list[tuple[str, str]] = []
         self.causes: dict[str, list[str]] = {}
         self.failing: list[str] = []
@@ -52,6 +54,7 @@ class ScenarioChoice:
         totals = {"link": len(topology.links), "broker": len(topology.brokers), "group": len(topology.groups)}
         for number, case in enumerate(topology.tolerate.cases):
             self.selectors.append(f"case_{number}")
+            self.cases.append(f"case_{number}")
             for limit in case:
                 picks = []
                 for element in limit.pool(totals[limit.kind]):

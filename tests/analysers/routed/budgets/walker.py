@@ -114,8 +114,8 @@ def _has_lost_hop(topology, failed, at, via):
     return via in failed or bool(ids and failed.issuperset(ids))
 
 
-def paths(topology, failed, sources, dest):
-    """Yield the latency in tenths and the hops of every path that arrives, for every way to break ties."""
+def _forwarding(topology, failed, dest):
+    """Return the working links, and a function that gives the possible next hops of a broker."""
     routing = topology["routing"]
     has_tables = routing.get("protocol") == "tables"
     heals = routing.get("after_failure", "heal") == "heal"
@@ -134,6 +134,13 @@ def paths(topology, failed, sources, dest):
             return static
         arcs = known.out_edges(at, data="cost")
         return {head for _, head, cost in arcs if head in distance and distance[at] == distance[head] + cost}
+
+    return working, next_hops
+
+
+def paths(topology, failed, sources, dest):
+    """Yield the latency in tenths and the hops of every path that arrives, for every way to break ties."""
+    working, next_hops = _forwarding(topology, failed, dest)
 
     def walk(visited, latency):
         at = visited[-1]
@@ -156,6 +163,33 @@ def _server(topology, failed, home, role):
     targets = topology["failures"].get("takeover", {}).get(home, [])
     candidates = [home, targets[role]] if isinstance(targets, dict) else [home, *targets]
     return next((broker for broker in candidates if broker not in failed), None)
+
+
+def _may_lose(working, next_hops, visited, dest):
+    at = visited[-1]
+    if at == dest:
+        return False
+    for head in next_hops(at):
+        if head in visited or not working.has_edge(at, head) or _may_lose(working, next_hops, [*visited, head], dest):
+            return True
+    return not next_hops(at)
+
+
+def loses_messages(topology, topic):
+    """Return whether some scenario and some way to break ties lose a message that is not exempt."""
+    tolerated = scenarios(topology | {"failures": {"tolerate": topology["failures"].get("tolerate", [])}})
+    for failed, subscriber in product(scenarios(topology), topic["subscribers"]):
+        dest = _server(topology, failed, subscriber, "subscribers")
+        if dest is None:
+            continue
+        working, next_hops = _forwarding(topology, failed, dest)
+        for publisher in topic["publishers"]:
+            source = _server(topology, failed, publisher, "publishers")
+            if source is None or not _may_lose(working, next_hops, [source], dest):
+                continue
+            if failed in tolerated or (source, dest) != (publisher, subscriber) or nx.has_path(working, source, dest):
+                return True
+    return False
 
 
 def worst_values(topology, topic):

@@ -1,0 +1,104 @@
+"""MOM307: report routes that deliver only because of the way in which momlint breaks a tie between next hops.
+
+A *colour* is a failure scenario.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.checks.find_failure_not_tolerated import path_breaking_failures
+from momlint.analysers.routed.diagnosis import subjects
+from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.overlay.elements import with_failures
+from momlint.analysers.routed.overlay.form import NO_ROW
+from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.base.phrasing import arrow, phrase
+from momlint.findings import Affected, Draft, RelatedDraft, Witness
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.budgets.ties import LosingTie
+
+
+def find(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for each static route that a tie makes harmful, and one for all routes that stay fixed."""
+    if not context.ties_may_lose or not context.cutting.input_complete or not context.is_whole("routing.tables"):
+        return
+    from momlint.analysers.routed.budgets.ties import TieSearch
+
+    model = context.model
+    context = _with_tolerated_failures(context)
+    ties = TieSearch(model, context.overlay, context.all_colours).losing_ties(*context.failover_pairs)
+    by_row: dict[int, list[LosingTie]] = defaultdict(list)
+    for tie in ties:
+        by_row[_blamed_row(context, tie)].append(tie)
+    for row, blamed in sorted(by_row.items()):
+        yield _draft(context, row, blamed)
+
+
+def _with_tolerated_failures(context: CheckContext) -> CheckContext:
+    """Add a colour for each tolerated failure that can break a fixed path. Routes that change have theirs already."""
+    topology, overlay = context.topology, context.overlay
+    routes_change = topology.heals or (topology.withdraws_rows and context.has_rows)
+    if topology.tolerate is None or routes_change or not context.is_whole("groups", "failures.tolerate"):
+        return context
+    added = with_failures(overlay, context.cutting.elements, path_breaking_failures(context, topology.tolerate))
+    extended = replace(
+        overlay,
+        failed_link=np.concatenate((overlay.failed_link, added.failed_link)),
+        failed_broker=np.concatenate((overlay.failed_broker, added.failed_broker)),
+    )
+    return CheckContext(topology, extended, context.ask, needs=context.needs)
+
+
+def _blamed_row(context: CheckContext, tie: LosingTie) -> int:
+    """Return the static route that loses the message, or `NO_ROW` if fixed routes lead into a failure."""
+    if context.keeps and not context.without_failure[tie.colour] and not tie.loops:
+        return NO_ROW
+    return int(context.overlay.base_row[tie.arrives[-1], tie.detours[-1]])
+
+
+def _draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:
+    tie = min(ties, key=lambda tie: (not context.without_failure[tie.colour], tie.colour, len(tie.lost)))
+    lost, arrives = context.names(tie.lost), context.names(tie.arrives)
+    source, dest = arrives[0], arrives[-1]
+    fork = _fork(tie)
+    witness = Witness(context.colour_name(tie.colour), source, dest, lost, cut=context.failed_names(tie.colour))
+    related = context.colour_defined(witness)
+    if row == NO_ROW:
+        place, subject = context.broker_place(fork), subjects.FIXED_ROUTES
+        advice = "let the brokers reroute after a failure"
+    else:
+        place, subject = context.row_place(row), subjects.row(row)
+        advice = "correct or remove this route"
+        related.insert(0, RelatedDraft(context.broker_place(fork), "this broker has the choice"))
+    ends = "loops" if tie.loops else phrase("stops-at", broker=lost[-1])
+    when = "" if context.without_failure[tie.colour] else f" {context.when(tie.colour)}"
+    pairs = distinct(np.array([context.overlay.keys.pair(*other.home) for other in ties], np.int64))
+    return Draft(
+        "MOM307",
+        place,
+        phrase("tie-loses-message", source=source, dest=dest, ends=ends, broker=context.name(fork)),
+        label=f"delivery depends on a tie{when}",
+        help=f"{advice}, or set each link's `cost` so that messages take only {arrow(arrives)}",
+        data={"broker": context.name(fork), "destination": dest},
+        witness=witness,
+        affected=Affected(context.topics_of(pairs), len(pairs)),
+        related=related,
+        about=[frozenset([subject])],
+    )
+
+
+def _fork(tie: LosingTie) -> int:
+    """Return the broker at which the lost message leaves the path that arrives."""
+    fork = tie.lost[0]
+    for broker, arriving in zip(tie.lost, tie.arrives, strict=False):
+        if broker != arriving:
+            break
+        fork = broker
+    return fork

@@ -1,0 +1,90 @@
+"""Ask the solver to derive a proof of delivery from the topology, and record what it took as given otherwise.
+
+The solver's answers to the rules' queries rest on the overlay, which the graph engine's side has built. They cannot
+reveal a bug in healing, failover or a reduction. A *colour* is a failure scenario.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Set
+from typing import TYPE_CHECKING, Final
+
+from momlint.analysers.routed.accounting import needed_rules
+from momlint.analysers.routed.query_runner import Disagreement
+from momlint.analysers.routed.questions.question import QueryUndecided
+from momlint.analysers.routed.recovery.implied import selects_failures
+from momlint.base.phrasing import phrase
+from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.diagnosis.context import CheckContext
+
+_DELIVERY: Final = (Property.DELIVERY, Property.FAULT_TOLERANCE)
+
+
+def confirm_delivery(context: CheckContext, silent: Set[str]) -> None:
+    """Complete the solver's credits, after `QueryRunner.settle`. The `silent` rules ran and found nothing."""
+    ask = context.ask
+    if ask.credits.get(Property.BUDGETS, Credit()).solver is SolverCheck.WITNESS:
+        ask.credits[Property.BUDGETS] = ask.credits[Property.BUDGETS].trusting(*_budget_reductions(context))
+    trusted = [*_work_in_overlay(context)]
+    if not trusted or ask.engine not in ("auto", "smt"):
+        return
+    is_derived = _is_proved(context, silent) and _derives_delivery(context)
+    for name, credit in ask.credits.items():
+        if name in _DELIVERY and not is_derived:
+            ask.credits[name] = credit.trusting(*trusted)
+        elif name in _DELIVERY and credit.solver is SolverCheck.WITNESS:
+            ask.credits[name] = Credit(credit.engines, SolverCheck.SEARCH)
+        elif name is Property.SPECIFICATIONS and _computes_next_hops(context):
+            ask.credits[name] = credit.trusting(Trusted.PATHS)
+
+
+def _computes_next_hops(context: CheckContext) -> bool:
+    is_computed = context.topology.protocol == "shortest-path" or context.assumed == "heal"
+    return is_computed and not context.rows_are_recovery
+
+
+def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
+    """Yield what the delivery queries hold besides the topology's own links, tables and colours."""
+    topology = context.topology
+    if _computes_next_hops(context) or topology.takeover:
+        yield Trusted.PATHS
+    if topology.tolerate is not None and (context.keeps or (topology.takeover and selects_failures(topology))):
+        yield Trusted.SELECTED_FAILURES
+
+
+def _budget_reductions(context: CheckContext) -> Iterator[Trusted]:
+    if context.twins is not None and context.twins.omitted:
+        yield Trusted.REDUCED_NETWORK
+    if selects_failures(context.topology):
+        yield Trusted.SELECTED_FAILURES
+
+
+def _is_proved(context: CheckContext, silent: Set[str]) -> bool:
+    """Return whether the rules have checked every route in every scenario, and found none that loses a message."""
+    topology, ask = context.topology, context.ask
+    if not context.asked_arrival or ask.undecided or ask.disagreements:
+        return False
+    if topology.incomplete or len(context.all_colours) < context.overlay.colours:
+        return False
+    # MOM503 is about exemptions, and not about lost messages.
+    if context.refuted_pairs or not silent >= set(needed_rules(context)) - {"MOM503"}:
+        return False
+    if not topology.takeover:
+        return True
+    return context.causes.asked_failover and not context.causes.lost_after_failover.size
+
+
+def _derives_delivery(context: CheckContext) -> bool:
+    """Return whether the solver finishes its own search. Record a disagreement if it finds a fault."""
+    standbys = []
+    for broker, entry in context.topology.takeover.items():
+        for _, targets in entry.by_noun():
+            # MOM409 reports the brokers that do fail with all their targets.
+            if not context.overlay.failed_broker[:, [broker, *targets]].all(axis=1).any():
+                standbys.append((broker, *targets))
+    fault = context.ask.delivery_fault(context.topology, context.overlay, standbys)
+    if isinstance(fault, str):
+        context.ask.disagreements.append(Disagreement(phrase("whether-routes-deliver"), fault))
+    return not isinstance(fault, QueryUndecided)

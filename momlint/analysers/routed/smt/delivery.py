@@ -1,0 +1,134 @@
+"""Let an SMT solver derive delivery from the topology, without the graph engine's next hops, failover or reductions.
+
+One script shows that each required route has a path. That settles the destinations whose messages always take shortest
+working paths. Each other destination gets a script that derives its next hops, as the scripts of the budgets do.
+A *colour* is a failure scenario.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import replace
+from typing import TYPE_CHECKING, TypeAlias
+
+from momlint.analysers.routed.budgets.model import BudgetModel, Server
+from momlint.analysers.routed.smt.budgets import RouteScript, check_stubs
+from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
+from momlint.analysers.solving.choose import open_session
+from momlint.base.rendering import template
+
+if TYPE_CHECKING:
+    from momlint.analysers.solving.limits import SolverLimits
+    from momlint.model.topology.resolved import Topology
+
+#: The home brokers of some publishers, and those of the subscribers that need all their messages.
+Demand: TypeAlias = tuple[Sequence[int], Sequence[int]]
+
+
+def demands_of(topology: Topology) -> list[Demand]:
+    """Return the distinct demands of the topics. Without topics, each broker must reach all others."""
+    if not topology.topics:
+        brokers = range(len(topology.brokers))
+        return [(brokers, brokers)]
+    return list(dict.fromkeys((tuple(topic.publishers), tuple(topic.subscribers)) for topic in topology.topics))
+
+
+class SeparationScript:
+    """The data of ``separations.smt2.j2``. Each of the `standbys` lists brokers that must not all fail together."""
+
+    subject = "a route without a path or a failover target"
+
+    def __init__(self, model: BudgetModel, demands: Iterable[Demand], standbys: Iterable[Sequence[int]]) -> None:
+        topology = model.topology
+        self.brokers = range(len(topology.brokers))
+        self.scenarios = scenarios = ScenarioChoice(model, range(len(topology.links)), self.brokers)
+        #: For each arc: the term that its tail may send the message, the term that it is down, and its head.
+        self.arcs: list[tuple[str, str, int]] = []
+        for arc in model.arcs:
+            sends = f"reached_{arc.tail}" if topology.brokers[arc.tail].transit else f"from_{arc.tail}"
+            self.arcs.append((sends, scenarios.arc_down(arc), arc.head))
+        self.faults = [self._separated(model, demand) for demand in demands]
+        for brokers in standbys:
+            self.faults.append(all_of([scenarios.any_down(brokers=[broker]) for broker in brokers]))
+
+    def _separated(self, model: BudgetModel, demand: Demand) -> str:
+        """Return the term that a route lacks a path and is not exempt. A colour exempts no route that has moved."""
+        publishers, subscribers = demand
+        starts, misses = {}, {}
+        for server in model.servers_of(publishers, "publishers"):
+            starts[server] = all_of([self.scenarios.serves(server), f"from_{server.broker}"])
+        for server in model.servers_of(subscribers, "subscribers"):
+            misses[server] = all_of([self.scenarios.serves(server), f"(not reached_{server.broker})"])
+        moved = [term for server, term in (*starts.items(), *misses.items()) if server.after]
+        needs_path = any_of(["(not failure)", *self.scenarios.cases, *moved])
+        return all_of([any_of(starts.values()), any_of(misses.values()), needs_path])
+
+    def text(self) -> str:
+        """Render the script."""
+        return template("separations.smt2.j2").render(s=self)
+
+
+class LossScript(RouteScript):
+    """The data of ``losses.smt2.j2``. `senders` maps each subscriber that `dest` may serve to its publishers' homes."""
+
+    def __init__(self, model: BudgetModel, dest: int, senders: Mapping[Server, Set[int]]) -> None:
+        publishers = {server: model.servers_of(sorted(homes), "publishers") for server, homes in senders.items()}
+        super().__init__(model, dest, [server for servers in publishers.values() for server in servers], list(senders))
+        self.subject = f"a lost message for broker index {dest}"
+        #: Whether a colour may exempt a route that has no path. `SeparationScript` decides all such routes.
+        self.may_exempt = model.topology.colours_declared
+        serves = self.scenarios.serves
+        losses = []
+        for subscriber, servers in publishers.items():
+            starts = [all_of([serves(server), f"on_{server.broker}", f"joined_{server.broker}"]) for server in servers]
+            losses.append(all_of([serves(subscriber), any_of(starts)]))
+        self.lost = any_of(losses)
+
+    def drops(self, broker: int) -> str:
+        """Return the term that a broker has no next hop, or chooses one that no working link leads to."""
+        routes = self.configured[broker]
+        computed = self.computed(broker) if self.computes else "false"
+        terms = [f"(not {any_of([*routes.values(), computed])})", all_of([computed, f"apart_{broker}"])]
+        for via, applies in routes.items():
+            terms.append(all_of([applies, self._hop_down(broker, via)]))
+        if self.computes and not self._model.topology.heals:
+            for number in self.leaving[broker]:
+                terms.append(all_of([computed, f"short_{number}", self._hop_down(broker, self.arcs[number].head)]))
+        return any_of(terms)
+
+    def _hop_down(self, broker: int, next_hop: int) -> str:
+        return all_of([self.arcs[number].down for number in self.leaving[broker] if self.arcs[number].head == next_hop])
+
+    def text(self) -> str:
+        """Render the script."""
+        return template("losses.smt2.j2").render(s=self, names=None)
+
+
+def _loss_scripts(model: BudgetModel, demands: Iterable[Demand]) -> Iterator[LossScript]:
+    senders: dict[int, dict[Server, set[int]]] = defaultdict(dict)
+    for publishers, subscribers in demands:
+        for server in model.servers_of(subscribers, "subscribers"):
+            if publishers and model.leaves_shortest_paths(server.broker):
+                senders[server.broker].setdefault(server, set()).update(publishers)
+    for dest in sorted(senders):
+        yield LossScript(model, dest, senders[dest])
+
+
+def first_fault(model: BudgetModel, standbys: Iterable[Sequence[int]], solver: str, limits: SolverLimits) -> str | None:
+    """Describe a counterexample to delivery, or return None if there is none. May raise `GaveUp`.
+
+    The scripts share the resource limit equally.
+    """
+    check_stubs(model)
+    demands = demands_of(model.topology)
+    scripts: list[SeparationScript | LossScript] = [SeparationScript(model, demands, standbys)]
+    scripts += _loss_scripts(model, demands)
+    limits = replace(limits, rlimit=max(limits.rlimit // len(scripts), 1))
+    for script in scripts:
+        session = open_session(solver, script.text(), limits)
+        if (solution := session.find()) is not None:
+            causes = script.scenarios.failing
+            chosen = ", ".join(causes[index] for index in solution.true(causes))
+            return f"smt alone finds {script.subject}, with {chosen or 'no failure'}"
+    return None

@@ -1,0 +1,126 @@
+"""z3 catches a bug in the model that both engines read, or the verdict names the work that it took as given."""
+
+import pytest
+
+import momlint
+from momlint.analysers.routed.budgets import failures, model, ties, twins
+from momlint.analysers.routed.checks import find_failure_not_tolerated
+from momlint.analysers.routed.graph import stubs
+from momlint.analysers.routed.overlay import build, latency
+from momlint.analysers.routed.recovery import implied
+from momlint.analysers.routed.smt import engine, witnessed
+from momlint.model.topology.takeover import FailoverTargets
+from momlint.report.text import render
+
+SQUARE = """\
+momlint: 1
+brokers: [a, b, c, d]
+links: [[a, b], [a, c], [b, d], [c, d]]
+topics: {t: {publishers: [a], subscribers: [d]}}
+"""
+STATIC = SQUARE + "routing: {tables: {a: {b: [d]}}}\nfailures: {tolerate: single-link}\n"
+FAILOVER = """\
+momlint: 1
+brokers: [a, b, c, d]
+links: [[a, b], [a, c], [a, d], [c, d]]
+topics: {t: {publishers: [a], subscribers: [d]}}
+failures: {tolerate: {brokers: 1, among: [a]}, takeover: {a: [b, c]}}
+"""
+PARALLEL = """\
+momlint: 1
+brokers: [a, b, c]
+links: [{id: one, between: [a, b]}, {id: two, between: [a, b]}, [a, c], [c, b]]
+routing: {after_failure: keep}
+topics: {t: {publishers: [a], subscribers: [b]}}
+failures: {tolerate: {links: 2}}
+"""
+LEAVES = """\
+momlint: 1
+brokers: {hub: , spare: , one: {transit: false}, two: {transit: false}}
+links:
+  - {between: [hub, spare], latency_ms: 1}
+  - {between: [one, hub], latency_ms: 1}
+  - {between: [one, spare], latency_ms: 1}
+  - {between: [two, hub], latency_ms: 1}
+  - {between: [two, spare], latency_ms: 50}
+topics: {t: {publishers: [one, two], subscribers: [hub], max_latency_ms: 10}}
+failures: {tolerate: single-link}
+"""
+PLACED = latency.placed
+
+
+def at_last_target(overlay, colour, broker, takeover, role):
+    backwards = {failed: FailoverTargets.shared(*reversed(entry.of(role))) for failed, entry in takeover.items()}
+    return PLACED(overlay, colour, broker, backwards, role)
+
+
+def no_failures(topology):
+    return implied.ImpliedFailures()
+
+
+#: A faulty topology, and the attribute and value that hide its fault from the rules.
+BUGS = {
+    "healing overrides static rows": (STATIC, (build, "_with_static_routes", lambda _, key, hop, *__: (key, hop))),
+    "the last takeover target wins": (FAILOVER, (latency, "placed", at_last_target)),
+    "no tie loses a message": (SQUARE + "routing: {tables: {c: {a: [d]}}}\n", (ties, "_lost_path", lambda _: None)),
+    "static rows need no failures": (STATIC, (implied, "implied_failures", no_failures)),
+    "failover needs no failures": (FAILOVER, (implied, "failover_failures", no_failures)),
+    "targets never fail too": (
+        SQUARE + "failures: {tolerate: {brokers: 2, among: [a, b]}, takeover: {a: b}}\n",
+        (implied, "failover_failures", no_failures),
+    ),
+    "parallel links never fail together": (
+        PARALLEL,
+        (find_failure_not_tolerated, "_failures_of_whole_hops", lambda *_: []),
+    ),
+    "all leaves are twins": (LEAVES, (twins, "twins_of", lambda _: twins.Twins({2: 2, 3: 2}, {2: 2}, {3}))),
+    "budgets need no failures": (LEAVES, (failures._Search, "_on_paths", lambda *_: set())),
+    "every broker is a leaf": (
+        SQUARE.replace("[a, c]", "{between: [a, c], latency_ms: 50}").replace("[d]}", "[d], max_latency_ms: 10}"),
+        (model, "stubs_of", lambda topology: [True] * len(topology.brokers)),
+    ),
+    "no failure cuts off a leaf": (
+        LEAVES.replace("  - {between: [two, spare], latency_ms: 50}\n", ""),
+        (stubs, "_harmless", lambda overlay, elements: set(range(len(elements)))),
+    ),
+}
+
+
+def is_refused(report):
+    return report.verdict.status != "proved" and "MOM902" in {finding.code for finding in report.findings}
+
+
+def forbid_searches(monkeypatch):
+    """Give a small topology the methods of a large one."""
+    for module in (engine, witnessed):
+        monkeypatch.setattr(module, "expected_run_seconds", lambda overlay: 0)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("name", BUGS)
+def test_no_planted_bug_gets_a_plain_confirmation(monkeypatch, name):
+    text, bug = BUGS[name]
+    assert momlint.check_text(text, engine="graph").verdict.status in ("failed", "not-proved")
+    monkeypatch.setattr(*bug)
+    assert momlint.check_text(text, engine="graph").verdict.status == "proved"
+    assert is_refused(momlint.check_text(text))
+
+    forbid_searches(monkeypatch)
+    report = momlint.check_text(text)
+    assert is_refused(report) or "z3 confirmed the result, but relied on the graph engine's paths" in render(report)
+
+
+def test_the_verdict_names_each_reduction_that_z3_took_as_given(monkeypatch):
+    text = LEAVES.replace(": 50", ": 1")
+    assert "z3 confirmed the result." in render(momlint.check_text(text))
+    forbid_searches(monkeypatch)
+    assert (
+        "z3 confirmed the result, but relied on the graph engine's paths, "
+        "and on a reduced network and a selection of failures for budgets."
+    ) in render(momlint.check_text(text))
+
+
+def test_a_search_that_runs_out_of_steps_gets_no_credit(monkeypatch):
+    monkeypatch.setattr(engine, "rlimit_of", lambda seconds: 1)
+    report = momlint.check_text(SQUARE + "failures: {tolerate: single-link}\n")
+    assert "z3 confirmed the result, but relied on the graph engine's paths." in render(report)

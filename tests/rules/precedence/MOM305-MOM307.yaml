@@ -1,0 +1,8 @@
+momlint: 1
+brokers: [oslo, bern, lima, riga]
+links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga]]
+routing:
+  tables:
+    lima: {oslo: [riga]}
+topics:
+  prices: {publishers: [oslo], subscribers: [riga]}

@@ -1,0 +1,10 @@
+momlint: 1
+brokers: [oslo, bern, lima, riga]
+links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga]]
+routing:
+  tables:
+    lima: {riga: [riga]}
+topics:
+  prices: {publishers: [oslo, lima], subscribers: [riga]}
+failures:
+  colours: {green: [], red: [lima--riga]}
