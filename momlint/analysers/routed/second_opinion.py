@@ -28,7 +28,7 @@ def confirm_delivery(context: CheckContext, silent: Set[str]) -> None:
     if ask.credits.get(Property.BUDGETS, Credit()).solver is SolverCheck.WITNESS:
         ask.credits[Property.BUDGETS] = ask.credits[Property.BUDGETS].trusting(*_budget_reductions(context))
     trusted = [*_work_in_overlay(context)]
-    if not trusted or ask.engine not in ("auto", "smt"):
+    if not trusted or all(credit.solver is SolverCheck.NONE for credit in ask.credits.values()):
         return
     is_derived = _is_proved(context, silent) and _derives_delivery(context)
     for name, credit in ask.credits.items():
@@ -50,7 +50,7 @@ def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
     topology = context.topology
     if _computes_next_hops(context) or topology.takeover:
         yield Trusted.PATHS
-    if topology.tolerate is not None and (context.keeps or (topology.takeover and selects_failures(topology))):
+    if topology.tolerate is not None and context.keeps:
         yield Trusted.SELECTED_FAILURES
 
 

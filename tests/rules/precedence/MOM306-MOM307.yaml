@@ -1,10 +1,8 @@
 momlint: 1
-brokers: [oslo, bern, lima, riga]
-links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga]]
+brokers: [oslo, bern, lima, riga, rome]
+links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga], [lima, rome]]
 routing:
   tables:
-    lima: {riga: [riga]}
+    lima: {rome: [riga]}
 topics:
   prices: {publishers: [oslo], subscribers: [riga]}
-failures:
-  colours: {green: [], red: [lima--riga]}

@@ -1,10 +1,9 @@
 momlint: 1
-brokers: [oslo, bern, lima, riga]
-links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga]]
+brokers: [oslo, bern, lima, riga, rome]
+links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga], [lima, rome]]
 routing:
   tables:
-    lima: {oslo: [riga]}
+    lima: {rome: [riga]}
 topics:
   prices: {publishers: [oslo], subscribers: [riga]}
-failures:
-  colours: {green: [], red: [bern]}
+  orders: {publishers: [lima], subscribers: [riga]}

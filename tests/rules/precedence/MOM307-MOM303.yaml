@@ -1,10 +1,9 @@
 momlint: 1
-brokers: [oslo, bern, lima, riga]
-links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga]]
+brokers: [oslo, bern, lima, riga, rome]
+links: [[oslo, bern], [oslo, lima], [bern, riga], [lima, riga], {from: lima, to: rome}]
 routing:
   tables:
-    lima: {riga: [riga]}
+    lima: {rome: [riga]}
 topics:
-  prices: {publishers: [oslo, lima], subscribers: [riga]}
-failures:
-  colours: {green: [], red: [lima--riga]}
+  prices: {publishers: [oslo], subscribers: [riga]}
+  orders: {publishers: [lima], subscribers: [riga]}

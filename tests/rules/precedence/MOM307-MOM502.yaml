@@ -5,5 +5,6 @@ routing:
   after_failure: keep
 topics:
   prices: {publishers: [oslo], subscribers: [riga]}
+  orders: {publishers: [lima], subscribers: [riga]}
 failures:
-  tolerate: single-link
+  colours: {green: [], red: [lima--riga]}

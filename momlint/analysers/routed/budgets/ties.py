@@ -11,12 +11,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
+import numpy as np
+
 from momlint.analysers.routed.budgets.longest import Choices, PathSearch, Towards, failed_in, first_colour
 from momlint.analysers.routed.budgets.model import BudgetModel, Server
 from momlint.analysers.routed.overlay.following import walk
 
 if TYPE_CHECKING:
-    import numpy as np
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
@@ -48,7 +49,14 @@ class TieSearch:
         self._model = model
         self._overlay = overlay
         self._paths = PathSearch(model, overlay, colours, omitted=frozenset())
-        self._ignores_failures = not model.topology.heals and overlay.changes
+        #: The brokers whose fixed next hop may fail. One with a single neighbour has no choice and relays nothing.
+        self._exposed: set[int] = set()
+        if not model.topology.heals:
+            may_fail = np.asarray(overlay.failed_link.any(axis=0))[overlay.arc_link]
+            may_fail |= np.asarray(overlay.failed_broker.any(axis=0))[overlay.arc_head]
+            for broker in overlay.arc_tail[may_fail].tolist():
+                if len(model.hops[broker]) > 1 or not model.is_stub[broker]:
+                    self._exposed.add(broker)
 
     def losing_ties(self, sources: NDArray[np.int32], dests: NDArray[np.int32]) -> Iterator[LosingTie]:
         """Yield one example for each pair of brokers that serves one of the given routes and depends on a tie."""
@@ -56,29 +64,37 @@ class TieSearch:
         for subscriber in self._model.servers_of(sorted(set(dests.tolist())), "subscribers"):
             subscribers_at[subscriber.broker].append(subscriber)
         for dest, subscribers in subscribers_at.items():
+            suspects = self._suspects(dest)
+            if not suspects:
+                continue
             towards = Towards(self._model, dest)
-            suspect_colours = self._suspect_colours(towards)
             for subscriber in subscribers:
-                if colours := suspect_colours & self._paths.serving(subscriber):
-                    yield from self._ties_towards(
-                        towards, sources[dests == subscriber.home].tolist(), subscriber, colours
-                    )
+                homes = sources[dests == subscriber.home].tolist()
+                colours = self._paths.serving(subscriber)
+                if len(suspects) <= len(homes):
+                    colours = self._losing_colours(towards, suspects, colours)
+                if colours:
+                    yield from self._ties_towards(towards, homes, subscriber, colours)
 
-    def _suspect_colours(self, towards: Towards) -> int:
-        """Return the colours in which a computed next hop may lead to a broker that loses the message."""
-        colours = self._paths.working(towards.dest)
-        if self._ignores_failures:
-            return colours
-        model, suspect = self._model, 0
-        static = model.static_routes.get(towards.dest, {})
+    def _suspects(self, dest: int) -> set[int]:
+        """Return the brokers that may lose a message after a tie. Each such message passes one of them."""
+        model, suspects = self._model, set(self._exposed)
+        static = model.static_routes.get(dest, {})
         for broker in static:
-            neighbours = {arc.tail for arc in model.arcs_into[broker]} - {towards.dest}
-            if model.is_stub[broker] or (neighbours <= static.keys() and not model.withdraws_routes):
-                continue  # No computed next hop leads here.
-            for part, choices in self._paths.divided(towards, broker, colours & self._paths.working(broker) & ~suspect):
+            senders = {arc.tail for arc in model.arcs_into[broker]} - {dest}
+            may_be_chosen = model.withdraws_routes or not senders <= static.keys()
+            if may_be_chosen and not model.is_stub[broker]:
+                suspects.add(broker)
+        return suspects
+
+    def _losing_colours(self, towards: Towards, brokers: Iterable[int], colours: int) -> int:
+        """Return those `colours` in which a message from one of some brokers may be lost."""
+        losing = 0
+        for broker in brokers:
+            for part, choices in self._paths.divided(towards, broker, colours & self._paths.working(broker) & ~losing):
                 if _lost_path(choices) is not None:
-                    suspect |= part
-        return suspect
+                    losing |= part
+        return losing
 
     def _ties_towards(
         self, towards: Towards, homes: Iterable[int], subscriber: Server, colours: int

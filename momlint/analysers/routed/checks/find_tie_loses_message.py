@@ -17,11 +17,14 @@ from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.elements import with_failures
 from momlint.analysers.routed.overlay.form import NO_ROW
-from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.ragged import distinct, without
+from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 
 if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
     from momlint.analysers.routed.budgets.ties import LosingTie
 
 
@@ -33,7 +36,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
 
     model = context.model
     context = _with_tolerated_failures(context)
-    ties = TieSearch(model, context.overlay, context.all_colours).losing_ties(*context.failover_pairs)
+    ties = TieSearch(model, context.overlay, context.all_colours).losing_ties(*_unrefuted_pairs(context))
     by_row: dict[int, list[LosingTie]] = defaultdict(list)
     for tie in ties:
         by_row[_blamed_row(context, tie)].append(tie)
@@ -53,7 +56,20 @@ def _with_tolerated_failures(context: CheckContext) -> CheckContext:
         failed_link=np.concatenate((overlay.failed_link, added.failed_link)),
         failed_broker=np.concatenate((overlay.failed_broker, added.failed_broker)),
     )
-    return CheckContext(topology, extended, context.ask, needs=context.needs)
+    # MOM502 repeats and counts the queries about these colours.
+    return CheckContext(topology, extended, QueryRunner("graph", context.ask.timeout), needs=context.needs)
+
+
+def _unrefuted_pairs(context: CheckContext) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
+    """Return the sources and destinations of the topics that lose no message on momlint's own next hops."""
+    sources, dests = context.failover_pairs
+    lost = without(context.not_arriving, context.cut)
+    if not len(lost):
+        return sources, dests
+    needs = context.failover_needs
+    is_refuted = np.isin(needs.topic, needs.topics_of(context.pairs_of(lost)))
+    is_open = np.isin(context.overlay.keys.pair(sources, dests), needs.pair[~is_refuted])
+    return sources[is_open], dests[is_open]
 
 
 def _blamed_row(context: CheckContext, tie: LosingTie) -> int:

@@ -120,10 +120,12 @@ def test_batched_cross_check_names_the_disputed_query(
             ask(overlay, question, subject)
         assert (ask.questions, ask.decided_twice) == (3, 0)
         ask.settle()
-        assert ask.decided_twice == 3
+        # A proof of delivery implies the path, so the solver answers that query only if either is refuted.
+        answered = 2 if wrong is None else 3
+        assert ask.decided_twice == ask.questions == answered
         assert [disagreement.subject for disagreement in ask.disagreements] == subjects
         ask.settle()
-        assert ask.decided_twice == 3
+        assert ask.decided_twice == answered
 
 
 class FalselyRefuting:

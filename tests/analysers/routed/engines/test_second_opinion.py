@@ -10,7 +10,7 @@ from momlint.analysers.routed.overlay import build, latency
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import engine, witnessed
 from momlint.model.topology.takeover import FailoverTargets
-from momlint.report.text import render
+from momlint.report.claims import confirmation
 
 SQUARE = """\
 momlint: 1
@@ -46,6 +46,12 @@ links:
 topics: {t: {publishers: [one, two], subscribers: [hub], max_latency_ms: 10}}
 failures: {tolerate: single-link}
 """
+TIED = """\
+momlint: 1
+brokers: [a, b, c]
+links: [{between: [a, b], cost: 2}, [a, c], [c, b]]
+topics: {t: {publishers: [a], subscribers: [b], max_hops: 1}}
+"""
 PLACED = latency.placed
 
 
@@ -76,7 +82,7 @@ BUGS = {
     "all leaves are twins": (LEAVES, (twins, "twins_of", lambda _: twins.Twins({2: 2, 3: 2}, {2: 2}, {3}))),
     "budgets need no failures": (LEAVES, (failures._Search, "_on_paths", lambda *_: set())),
     "every broker is a leaf": (
-        SQUARE.replace("[a, c]", "{between: [a, c], latency_ms: 50}").replace("[d]}", "[d], max_latency_ms: 10}"),
+        TIED,
         (model, "stubs_of", lambda topology: [True] * len(topology.brokers)),
     ),
     "no failure cuts off a leaf": (
@@ -107,20 +113,20 @@ def test_no_planted_bug_gets_a_plain_confirmation(monkeypatch, name):
 
     forbid_searches(monkeypatch)
     report = momlint.check_text(text)
-    assert is_refused(report) or "z3 confirmed the result, but relied on the graph engine's paths" in render(report)
+    assert is_refused(report) or "z3 confirmed the result, but relied on the graph engine's paths" in confirmation(report)
 
 
 def test_the_verdict_names_each_reduction_that_z3_took_as_given(monkeypatch):
     text = LEAVES.replace(": 50", ": 1")
-    assert "z3 confirmed the result." in render(momlint.check_text(text))
+    assert "z3 confirmed the result." in confirmation(momlint.check_text(text))
     forbid_searches(monkeypatch)
     assert (
         "z3 confirmed the result, but relied on the graph engine's paths, "
         "and on a reduced network and a selection of failures for budgets."
-    ) in render(momlint.check_text(text))
+    ) in confirmation(momlint.check_text(text))
 
 
 def test_a_search_that_runs_out_of_steps_gets_no_credit(monkeypatch):
     monkeypatch.setattr(engine, "rlimit_of", lambda seconds: 1)
     report = momlint.check_text(SQUARE + "failures: {tolerate: single-link}\n")
-    assert "z3 confirmed the result, but relied on the graph engine's paths." in render(report)
+    assert "z3 confirmed the result, but relied on the graph engine's paths." in confirmation(report)

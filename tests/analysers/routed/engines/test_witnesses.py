@@ -128,7 +128,7 @@ def test_a_wrong_failure_is_refused(kind: str, change: Callable[[Any], Any], mon
 )
 def test_wrong_hop_counts_are_refused(kind: str, change: Callable[[Any], Any], monkeypatch: pytest.MonkeyPatch) -> None:
     corrupt(monkeypatch, GraphWitnesses, "hop_counts", change)
-    assert disagreements(kind) == ["smt refuses the witness of the graph engine"]
+    assert disagreements(kind) == ["smt refuses the paths of the graph engine"]
 
 
 @pytest.mark.parametrize("kind", ["connected", "survey"])
@@ -139,7 +139,7 @@ def test_wrong_hop_counts_are_refused(kind: str, change: Callable[[Any], Any], m
 )
 def test_wrong_parts_are_refused(kind: str, change: Callable[[Any], Any], monkeypatch: pytest.MonkeyPatch) -> None:
     corrupt(monkeypatch, GraphWitnesses, "representatives", change)
-    assert disagreements(kind) == ["smt refuses the witness of the graph engine"]
+    assert disagreements(kind) == ["smt refuses the paths of the graph engine"]
 
 
 @pytest.mark.slow
