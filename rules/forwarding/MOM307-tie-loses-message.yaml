@@ -6,6 +6,7 @@ since: "0.5.0"
 yields_to:
   MOM302: [row]
   MOM303: [row]
+  MOM304: [row]
   MOM502: [fixed-routes]
 verdict:
   fault: route that depends on a tie
