@@ -151,7 +151,9 @@ def test_the_verdict_says_whether_z3_searched(monkeypatch):
     assert "z3 confirmed the result." in render(report)
     assert set(solver_checks(check(SOUND, engine="graph")).values()) == {"none"}
     monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
-    assert "result, but relied on the graph engine's paths and a selection of failures for budgets." in render(check(SOUND))
+    assert "result, but relied on the graph engine's paths and a selection of failures for budgets." in render(
+        check(SOUND)
+    )
 
 
 def test_z3_gets_no_credit_for_a_specification_that_it_did_not_see():

@@ -113,7 +113,9 @@ def test_no_planted_bug_gets_a_plain_confirmation(monkeypatch, name):
 
     forbid_searches(monkeypatch)
     report = momlint.check_text(text)
-    assert is_refused(report) or "z3 confirmed the result, but relied on the graph engine's paths" in confirmation(report)
+    assert is_refused(report) or "z3 confirmed the result, but relied on the graph engine's paths" in confirmation(
+        report
+    )
 
 
 def test_the_verdict_names_each_reduction_that_z3_took_as_given(monkeypatch):
