@@ -1,4 +1,4 @@
-"""Builds MOM503, for the failures that leave no required route to check."""
+"""Builds the findings for failures that leave no required route (MOM503) or no failover target (MOM409)."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Witness
 from momlint.model.topology.resolved import Colour, Topology
+from momlint.model.topology.takeover import ROLES
 
 
 def empty_colour(colour: Colour, stranded: Sequence[str]) -> Draft:
@@ -22,6 +23,24 @@ def empty_colour(colour: Colour, stranded: Sequence[str]) -> Draft:
         witness=Witness(colour=colour.name),
         label="every required route is exempt",
         data={"colour": colour.name},
+    )
+
+
+def failed_with_targets(
+    topology: Topology, down: Sequence[int], clients: str, *, when: str, colour: str | None
+) -> Draft:
+    """Return the finding for the first broker in `down`, which fails together with the targets of its `clients`."""
+    broker, *targets = (topology.brokers[number].id for number in down)
+    noun = phrase("failover-target") if len(targets) == 1 else phrase("failover-targets")
+    role = {"role": clients} if clients in ROLES else {}
+    return Draft(
+        "MOM409",
+        topology.takeover_places[down[0]],
+        phrase("fail-with-target", broker=broker, who=noun, targets=listed(targets), when=when),
+        label=f"its {clients} cannot fail over in this case",
+        help=f"name a broker that does not fail together with `{broker}`",
+        data={"broker": broker, "adopter": ", ".join(targets), **role},
+        witness=Witness(colour, cut=(broker, *targets)),
     )
 
 

@@ -124,6 +124,7 @@ def _check_topology(
     analysers = analysers_of(loaded)
     if not analysers:
         raise InternalError("no analyser accepts this topology")
+    _add_empty_requirements(result, loaded, options)
     request, content = options.request(services.spread, only_delivery), loaded.content
     with listening():
         for analyser in analysers:
@@ -134,6 +135,16 @@ def _check_topology(
                 add_proof(result.proof, proof_of_links(content, has_other_claims=bool(outcome.proof.checked)))
             elif network is not None and Property.DELIVERY in outcome.proof.checked:
                 add_proof(result.proof, Proof(assumed=assumed_for_delivery(loaded, network)))
+
+
+def _add_empty_requirements(result: FileResult, loaded: LoadedTopology, options: Options) -> None:
+    topology = loaded.topology
+    if topology is not None and (topology.topics or topology.tolerate or topology.takeover):
+        from momlint.model.topology.empty_requirements import find_empty_requirements
+
+        has_configuration = loaded.configuration is not None
+        for draft in find_empty_requirements(topology, loaded.origins, has_configuration=has_configuration):
+            _add_draft(result, loaded, draft, options)
 
 
 def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis, options: Options) -> Outcome:

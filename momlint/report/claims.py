@@ -24,6 +24,8 @@ from momlint.report.assumptions import (
 from momlint.report.link_coverage import covered_lines, links_claim, omitted_lines
 
 NO_LOOPS_OR_DUPLICATES: Final = "no message loops and no duplicates"
+#: The claim of a proof whose requirements hold without any route between two brokers.
+_ONLY_LOCAL: Final = "each topic has its publisher and its subscriber at one broker"
 
 #: The verdict's names for the engines, apart from the SMT solver.
 _ENGINES: Final = {"graph": "graph search", "ctl": "CTL model checking", "nusmv": "NuSMV"}
@@ -89,7 +91,7 @@ def confirmation(report: Report) -> str:
 
 def all_claims(report: Report, *, with_provisos: bool) -> list[str]:
     """Return a clause for each result, the most important first. There is at least one."""
-    return [*_claims(report, with_provisos=with_provisos)] or [_property_names(report.verdict)]
+    return [*_claims(report, with_provisos=with_provisos)] or [_property_names(report.verdict) or _ONLY_LOCAL]
 
 
 def _claims(report: Report, *, with_provisos: bool) -> Iterator[str]:

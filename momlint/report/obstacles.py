@@ -76,7 +76,10 @@ def _obstacle(report: Report) -> str:
         for entry in report.verdict.properties
         if entry.state is State.DOUBTED
     }
-    if Property.LOOP_FREEDOM in doubted:
+    for finding in report.findings:
+        if finding.meaning.doubts >= {Property.LOOP_FREEDOM, Property.DELIVERY}:
+            return f"the topology may not state what you mean ({finding.code})"
+    if Property.LOOP_FREEDOM in doubted and doubted[Property.LOOP_FREEDOM] != doubted.get(Property.DELIVERY):
         return "the links form a cycle, and only the brokers' loop prevention stops it"
     for finding in report.findings:
         if FaultTrait.MISSING_RIGHT in fault_of(finding.phrase).traits:

@@ -1,6 +1,6 @@
 code: MOM409
 id: bad-takeover
-title: A failed broker's clients cannot fail over or return
+title: A failed broker's clients cannot fail over
 severity: error
 since: "0.1.0"
 verdict:
@@ -11,8 +11,8 @@ why: >-
   With `{publishers: 2, subscribers: 3}`, they have separate targets.
   Failover fails if the broker has no target, is its own target, or fails together with all its targets. Failover is
   not transitive. It also fails if messages cannot travel between the target and the topic's other clients. If a
-  configured route loses them, the finding points to that route. Clients
-  return when their broker recovers, so they never return to a broker that fails in every failure scenario.
+  configured route loses them, the finding points to that route.
+  In a bridged topology, this rule reports only a broker that fails together with all its targets.
 remedy: >-
   Give a failover target to each broker that has clients and may fail. The target must fail independently and must
   reach the other clients without the failed broker.

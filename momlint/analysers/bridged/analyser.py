@@ -135,6 +135,11 @@ class _BridgedAnalysis:
             yield from self.selected(self._questions.findings(subject, part, needed_by))
         if outcomes.finished:
             yield from self.selected(self._failures(outcomes, looping, duplicating))
+        if self.topology.takeover_places:
+            from momlint.analysers.bridged.fault_tolerance.failed_targets import failed_targets
+
+            check = partial(failed_targets, self.topology)
+            yield from self.selected(self._questions.findings(phrase("standby-check"), check, ()))
         yield from self.selected(self._stores(outcomes))
         yield from self.selected(self._mistyped(outcomes.relay))
         if self.topology.specs:

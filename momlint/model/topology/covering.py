@@ -1,13 +1,23 @@
-"""Finds the topics that a filter covers, in a routed topology."""
+"""Finds the topics that a filter covers or overlaps."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from itertools import product
 
-from momlint.base.name_patterns import NameIndex, NamePattern
 from momlint.base.regex import expression_in
-from momlint.model.network.topics import FilterSyntax, Words, covered, normal, quoted, words_of
+from momlint.model.network.topics import (
+    FilterSyntax,
+    TooMany,
+    Words,
+    covered,
+    may_meet,
+    normal,
+    quoted,
+    shared,
+    words_of,
+)
 from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax, has_wildcards, misplaced_wildcard
 
 _LEVEL_SYNTAXES = {
@@ -34,24 +44,112 @@ def covers(wide: str, narrow: str, syntax: Syntax) -> bool:
     return covered(_words(narrow, syntax), [_words(wide, syntax)])
 
 
+def overlap(one: str, other: str, syntax: Syntax) -> bool:
+    """Return whether some topic matches two keys."""
+    if one == other or not (is_filter(one, syntax) and is_filter(other, syntax)):
+        return covers(one, other, syntax) or covers(other, one, syntax)
+    if syntax in _LEVEL_SYNTAXES:
+        return _LEVEL_SYNTAXES[syntax].overlap(one, other)
+    if syntax == "kafka" and (expression_in(one) is not None or expression_in(other) is not None):
+        return _expressions_overlap(_as_expression(one), _as_expression(other))
+    return may_meet([_words(one, syntax)], [_words(other, syntax)])
+
+
+def common_filters(one: str, other: str, syntax: Syntax) -> list[str]:
+    """Return filters for the topics that two overlapping keys share, or none if momlint cannot write them."""
+    if covers(one, other, syntax):
+        return [other]
+    if covers(other, one, syntax):
+        return [one]
+    if syntax in _LEVEL_SYNTAXES:
+        common = _LEVEL_SYNTAXES[syntax].intersection(one, other)
+        return [common] if common else []
+    if syntax == "kafka" and (expression_in(one) is not None or expression_in(other) is not None):
+        return []
+    try:
+        patterns = shared(_words(one, syntax), _words(other, syntax))
+    except TooMany:
+        return []
+    spellings = {"amqp": {}, "jms": {"#": ">"}, "kafka": {"#": "*", "*": "?"}}[syntax]
+    spellings |= {quoted(sign): sign for sign in "#+>"}
+    separator = "" if syntax == "kafka" else SEPARATORS[syntax]
+    return [separator.join(spellings.get(word, word) for word in pattern) for pattern in patterns]
+
+
 class TopicIndex:
-    """Finds the topics and filters that a filter covers, and compares it only with those that share its literals."""
+    """Finds the keys that overlap a key, and compares it only with those that can have its literal levels."""
 
     def __init__(self, topics: Iterable[str], syntax: Syntax) -> None:
-        self._index = NameIndex(topics)
+        self._topics = list(topics)
         self._syntax = syntax
+        self._by_literal: dict[tuple[int, str], set[int]] = {}
+        self._filters: dict[int, dict[int, str]] = {}
+        # The filters that have no literal at a level.
+        self._open: dict[int, set[int]] = {}
+        for number, topic in enumerate(self._topics):
+            literals = _literal_levels(topic, syntax)
+            for literal in literals.items():
+                self._by_literal.setdefault(literal, set()).add(number)
+            if is_filter(topic, syntax):
+                self._filters[number] = literals
 
-    def covered_by(self, wide: str) -> list[str]:
-        """Return the covered topics in their order."""
-        literals = ["", ""]
-        if self._syntax != "kafka" or expression_in(wide) is None:
-            # A wildcard for several levels may also match none, and then takes its separator with it.
-            separator = re.escape(SEPARATORS[self._syntax])
-            wildcards = re.escape("".join(sorted(WILDCARDS[self._syntax])))
-            literals = re.split(f"{separator}?[{wildcards}]{separator}?", wide)
-        outline = NamePattern(tuple(literals), (None,) * (len(literals) - 1))
-        candidates = (self._index.names[position] for position in self._index.candidates(outline))
-        return [topic for topic in candidates if covers(wide, topic, self._syntax)]
+    def overlapping(self, key: str) -> list[str]:
+        """Return the overlapping keys in their order."""
+        allowed = []
+        for level, word in _literal_levels(key, self._syntax).items():
+            if level not in self._open:
+                self._open[level] = {number for number, literals in self._filters.items() if level not in literals}
+            allowed.append((self._by_literal.get((level, word), set()), self._open[level]))
+        allowed.sort(key=lambda sets: sum(map(len, sets)))
+        numbers = set.union(*allowed[0]) if allowed else set(range(len(self._topics)))
+        for with_word, with_wildcard in allowed[1:]:
+            numbers = (numbers & with_word) | (numbers & with_wildcard)
+        candidates = (self._topics[number] for number in sorted(numbers))
+        return [topic for topic in candidates if overlap(key, topic, self._syntax)]
+
+
+def _literal_levels(key: str, syntax: Syntax) -> dict[int, str]:
+    """Return the levels that all topics of a key share, by their index from the start or, if negative, from the end."""
+    if syntax == "kafka" and expression_in(key) is not None:
+        return {}
+    levels = list(key) if syntax == "kafka" else key.split(SEPARATORS[syntax])
+    wildcards = WILDCARDS[syntax] if is_filter(key, syntax) else frozenset()
+    of_any_length = wildcards & ({"*"} if syntax == "kafka" else {"#", ">"})
+    literals = {}
+    for indices in (range(len(levels)), range(-1, -len(levels) - 1, -1)):
+        for index in indices:
+            if levels[index] in of_any_length:
+                break
+            if levels[index] not in wildcards:
+                literals[index] = levels[index]
+    return literals
+
+
+def _as_expression(text: str) -> str:
+    """Convert a Kafka filter to a regular expression."""
+    wildcards = {"*": ".*", "?": "."}
+    return expression_in(text) or "".join(wildcards.get(character) or re.escape(character) for character in text)
+
+
+def _expressions_overlap(one: str, other: str) -> bool:
+    """Return whether the automata of two expressions accept a common name."""
+    from momlint.base.regex.automata import automaton_of
+    from momlint.base.regex.syntax import Malformed, Unsupported
+
+    try:
+        left, right = automaton_of(one), automaton_of(other)
+    except (Malformed, Unsupported):
+        return False  # Resolution reports the expression.
+    pending = [(0, 0)]
+    seen = set(pending)
+    for first, second in pending:
+        if left[first].accepts and right[second].accepts:
+            return True
+        for (letters, target), (other_letters, other_target) in product(left[first].moves, right[second].moves):
+            if (target, other_target) not in seen and not set(letters).isdisjoint(other_letters):
+                seen.add((target, other_target))
+                pending.append((target, other_target))
+    return False
 
 
 def _words(text: str, syntax: Syntax) -> Words:

@@ -1,14 +1,168 @@
 """MOM205: reports an entry or a key that selects nothing to check.
 
-Expansion and resolution both call `empty_requirement`, so that every key gets the same finding.
+A written entry is empty only if all its matches are. Expansion calls `empty_requirement` for an entry that leaves no
+match at all. A check calls `find_empty_requirements` for the others, which do not stop commands such as ``plan``.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft, Place
+from momlint.findings import Affected, Draft, Place
+from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.tolerated import ToleratedCase
 
 
 def empty_requirement(place: Place, name: str, why: str, help_: str) -> Draft:
     """Return the finding for the key or entry `name` at `place`. `why` is a phrase that says what it lacks."""
     return Draft("MOM205", place, phrase("empty-requirement", name=name, why=why), help_)
+
+
+def find_empty_requirements(topology: Topology, origins: Origins, *, has_configuration: bool) -> Iterator[Draft]:
+    """Yield at most one finding for each written entry.
+
+    With `has_configuration`, a route within one broker has something to check, such as its stores.
+    """
+    if topology.incomplete or "sites" in topology.section_places:
+        return
+    entries: dict[Place, list[Topic]] = {}
+    for topic in topology.topics:
+        match = origins.match_of(topic.place)
+        is_repeated = match is not None and match.entry.section == "topics"
+        entries.setdefault(origins.written(topic.place) if is_repeated else topic.place, []).append(topic)
+    has_other_claims = bool(topology.specs or topology.subscriptions)
+    has_other_claims = has_other_claims or not all(_stays_at_home(topology, topic) for topic in topology.topics)
+    for place, matches in entries.items():
+        if any(topic.incomplete or topic.clients for topic in matches):
+            continue
+        draft = _empty_prohibition(place, matches) if topology.protocol == "relay" else None
+        if draft is None and not has_configuration:
+            draft = _empty_delivery(topology, place, matches, has_other_claims=has_other_claims)
+        if draft is not None:
+            yield replace(draft, affected=Affected(tuple(topic.name for topic in matches)))
+    of_tolerate = [*_empty_tolerance(topology, has_configuration=has_configuration)]
+    yield from of_tolerate or _empty_takeover(topology)
+
+
+def _at_key(entry: Place, key: str, why: str, help_: str) -> Draft:
+    return empty_requirement(Place(entry.document, (*entry.path, key), "key"), key, why, help_)
+
+
+def _is_local(topic: Topic) -> bool:
+    """Return whether an entry has the same one broker at both ends."""
+    return len(topic.publishers) == 1 and topic.publishers == topic.subscribers and not topic.queues
+
+
+def _stays_at_home(topology: Topology, topic: Topic) -> bool:
+    """Return whether an entry is local, and requires nothing of other brokers or of a failover."""
+    if not _is_local(topic) or topic.forbids or topic.arrives_as or topic.wildcard_subscribers:
+        return False
+    return topic.publishers[0] not in topology.takeover
+
+
+def _empty_prohibition(place: Place, matches: Sequence[Topic]) -> Draft | None:
+    """Report a ``never`` or ``never_others`` whose brokers are all exempt."""
+    if not all(topic.publishers for topic in matches):
+        return None
+    has_always = has_others = False
+    for topic in matches:
+        never = topic.never
+        has_always = has_always or any((broker,) != topic.publishers for broker in never.always)
+        others = (broker for broker in never.others if broker not in never.subscribers)
+        has_others = has_others or any((broker,) != topic.publishers for broker in others)
+    help_ = "select the brokers that must not get the topic, for example with `*` in place of a variable"
+    if matches[0].never.always and not has_always:
+        return _at_key(place, "never", phrase("forbids-only-publisher"), help_)
+    if matches[0].never.others and not has_others:
+        return _at_key(place, "never_others", phrase("forbids-only-ends"), help_)
+    return None
+
+
+def _empty_delivery(
+    topology: Topology, place: Place, matches: Sequence[Topic], *, has_other_claims: bool
+) -> Draft | None:
+    """Report an entry or a budget without a route between two brokers."""
+    name, first = str(place.path[-1]), matches[0]
+    budgets = {"max_latency_ms": first.has_latency_budget, "max_hops": first.max_hops is not None}
+    budget = next((key for key, is_set in budgets.items() if is_set), None)
+    if not any(topic.subscribers or topic.queues or topic.forbids for topic in matches):
+        is_heard = any(topic.wildcard_subscribers for topic in matches)
+        # MOM201 reports a routed entry without subscribers, and MOM102 the keys of a bridged one.
+        if topology.protocol != "relay" and is_heard and budget:
+            help_ = f"move `{budget}` to the entry of the filter, or list the subscribers here"
+            return _at_key(place, budget, phrase("only-wildcard-subscribers"), help_)
+        if topology.protocol == "relay" and not (is_heard or budget or first.arrives_as or first.durable):
+            help_ = "add `subscribers`, or declare the messages under `publications`"
+            return empty_requirement(place.key, name, phrase("without-subscribers"), help_)
+        return None
+    if not all(map(_is_local, matches)):
+        return None
+    takeovers = [topology.takeover.get(topic.publishers[0]) for topic in matches]
+    if any(targets.is_split for targets in takeovers if targets):
+        return None
+    if len(matches) > 1 and not (first.forbids or first.arrives_as):
+        help_ = "write `*` in place of the variable at one end, or name the other broker"
+        return empty_requirement(place.key, name, phrase("paired-with-itself"), help_)
+    if first.has_latency_budget and topology.brokers[first.publishers[0]].processing_ms:
+        return None
+    why = phrase("stays-at-one-broker", broker=topology.brokers[first.publishers[0]].id)
+    help_ = "add a publisher or a subscriber at another broker"
+    if not has_other_claims:
+        return empty_requirement(place.key, name, why, help_)
+    return _at_key(place, budget, why, f"{help_}, or remove `{budget}`") if budget else None
+
+
+def _empty_tolerance(topology: Topology, *, has_configuration: bool) -> Iterator[Draft]:
+    """Report each key of ``tolerate`` that has nothing to fail, or whose failures leave no route."""
+    if topology.tolerate is None:
+        return
+    places, cases = topology.tolerate.key_places, topology.tolerate.cases
+    groups = [group for group in topology.groups if group.noun == "group"]
+    # A group of a deployment may list brokers that another part of the check has.
+    is_declared = has_configuration and "groups" in topology.section_places
+    if "groups" in places and not is_declared and not any(group.links or group.brokers for group in groups):
+        help_ = "list the links and brokers that fail together under `groups`, or remove this key"
+        yield empty_requirement(places["groups"], "groups", phrase("no-group-to-fail"), help_)
+    # MOM503 reports a `tolerate` whose cases all leave no route.
+    exempting = [case for case in cases if _exempts_every_route(topology, case)]
+    if 0 < len(exempting) < len(cases):
+        why = phrase("stops-an-end", failure=exempting[0].brokers.describe())
+        help_ = "name the broker that serves a failed broker's clients under `failures.takeover`, or remove the item"
+        yield empty_requirement(topology.section_places["failures.tolerate"], "brokers", why, help_)
+
+
+def _exempts_every_route(topology: Topology, case: ToleratedCase) -> bool:
+    """Return whether a case fails only brokers that are the one publisher or subscriber of every topic."""
+    if case.brokers.among is None or case.size != case.brokers.most or topology.subscriptions or not topology.topics:
+        return False
+    for broker in case.brokers.among:
+        if broker in topology.takeover:
+            return False
+        if any(topic.forbids or (broker,) not in (topic.publishers, topic.subscribers) for topic in topology.topics):
+            return False
+    return True
+
+
+def _empty_takeover(topology: Topology) -> Iterator[Draft]:
+    """Report a ``takeover`` whose brokers never fail. Beside an entry that applies, a spare one is harmless."""
+    tolerate = topology.tolerate
+    if not topology.takeover_places or topology.clusters or topology.partial_topics:
+        return
+    if topology.protocol == "relay" and not (topology.colours_declared or topology.may_lose_brokers):
+        return  # Resolution rejects it.
+    failing = {broker for colour in topology.colours for broker in colour.failed_brokers}
+    cases = tolerate.cases if tolerate else ()
+    for case in cases:
+        failing.update(case.brokers.pool(len(topology.brokers)))
+        for number, group in enumerate(topology.groups):
+            if case.covers_groups([number]):
+                failing.update(group.brokers)
+    if topology.colours_declared and not failing:
+        return  # The scenarios may come from `plan`, for links alone.
+    if failing.isdisjoint(topology.takeover_places) and not any(colour.incomplete for colour in topology.colours):
+        help_ = "let one of its brokers fail in `tolerate` or in a scenario, or remove `takeover`"
+        place = topology.section_places["failures.takeover"]
+        yield empty_requirement(place, "takeover", phrase("takeover-never-applies"), help_)

@@ -208,7 +208,7 @@ class Topic:
     subscriber_index: Sequence[int] = ()
     publisher_index: Sequence[int] = ()
     tags: tuple[str, ...] = ()
-    #: In a routed topology, the subscribers of the other entries whose filters cover this one.
+    #: The subscribers of other entries that get this one's messages, and so require its routes.
     wildcard_subscribers: tuple[int, ...] = ()
     #: The remaining fields apply to bridged topologies. `is_filter` means that `filter` has wildcards.
     is_filter: bool = False

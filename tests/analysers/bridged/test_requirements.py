@@ -39,13 +39,16 @@ def found(report):
         ('"t/#": {publishers: ["line*"], subscribers: [hub], arrives_as: "f/+/t/#"}', []),
         ('"t/#": {publishers: ["line*"], subscribers: [hub], arrives_as: "g/+/t/#"}', [("MOM803", 8)]),
         ('"t/#": {publishers: ["line*"], subscribers: [cloud], arrives_as: "f/+/t/#"}', [("MOM803", 7)]),
-        ('"#": {publishers: [hub], subscribers: [hub]}', []),
+        ('"#": {publishers: [hub], subscribers: [hub]}', [("MOM205", 8)]),
         ('"t/#": {publishers: [line1], subscribers: [hub]}', [("MOM803", 8)]),
         ('"t/#": {publishers: [line1], never: [cloud, "line*"]}', []),
         ('"t/#": {publishers: ["line*"], never: [cloud]}', [("MOM819", 7)]),
         ('"a/b": {publishers: ["line*"], never: [hub]}', [("MOM819", 5), ("MOM819", 6)]),
-        # One entry does not require the publishers of another to reach its subscribers.
-        ('"a/#": {publishers: [line1], subscribers: [hub]}, a/b: {publishers: [cloud], subscribers: [cloud]}', []),
+        # Overlapping entries share their publishers.
+        (
+            '"a/#": {publishers: [line1], subscribers: [hub]}, a/b: {publishers: [cloud], subscribers: [cloud]}',
+            [("MOM803", 7)],
+        ),
         ('"a/#": {publishers: ["edge*"], subscribers: [hub]}', [("MOM104", 8)]),
         ('"a/*": {publishers: [line1], never: [line2]}', [("MOM806", 8)]),
         ('"a/#": {never: [cloud]}', [("MOM102", 8)]),

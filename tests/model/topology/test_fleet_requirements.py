@@ -111,14 +111,14 @@ def test_wildcard_subscribers_agree_with_a_walker(seed):
         ("mqtt", "#", ["a", "a/b", "a/+", "a.b", "a.*"]),
         ("mqtt", "a/+", ["a/b", "a/+"]),
         ("nats", "a.>", ["a.b", "a.*"]),
-        ("amqp", "#.b", ["a.b"]),
-        ("kafka", "a?b", ["a/b", "a.b"]),
-        ("kafka", "/a(.b)?/", ["a", "a.b"]),
+        ("amqp", "#.b", ["a.b", "a.*"]),
+        ("kafka", "a?b", ["a/b", "a.b", "a.*"]),
+        ("kafka", "/a(.b)?/", ["a", "a.b", "a.*"]),
     ],
 )
 @pytest.mark.every_case
-def test_a_filter_covers_topics_and_narrower_filters(syntax, wide, expected):
-    assert TopicIndex(["a", "a/b", "a/+", "a.b", "a.*", "$SYS/x"], syntax).covered_by(wide) == expected
+def test_a_filter_overlaps_topics_and_other_filters(syntax, wide, expected):
+    assert TopicIndex(["a", "a/b", "a/+", "a.b", "a.*", "$SYS/x"], syntax).overlapping(wide) == expected
 
 
 CHAIN = """momlint: 1
@@ -134,7 +134,7 @@ def test_a_covered_entry_keeps_its_budget_to_itself():
     write({"topology.yaml": CHAIN})
     assert check().verdict.status == "proved"
     write({"topology.yaml": CHAIN.replace("subscribers: [lon], ", "")})
-    assert "MOM102 warning" in codes(check())
+    assert "MOM205 warning" in codes(check())
 
 
 def test_a_custom_rule_sees_the_wildcard_subscribers_of_its_topics():

@@ -32,6 +32,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import (
     named_in_colour,
     named_when_tolerated,
 )
+from momlint.analysers.bridged.fault_tolerance.failed_targets import has_failed_targets
 from momlint.analysers.bridged.fault_tolerance.resilience import delivered, interruption
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -165,7 +166,9 @@ class Survival:
         self._record_exempt(scenario, exempt)
         drafts = self._new((explain_takeover(draft, scenario, exempt) for draft in drafts), scenario)
         if scenario.colour is not None and self._leaves_no_route(routes, exempt):
-            drafts.append(empty_colour(scenario.colour, exemptions.stranded_ends(routes)))
+            stranded = exemptions.stranded_ends(routes)
+            if not has_failed_targets(self._relay.topology, scenario.colour, stranded):
+                drafts.append(empty_colour(scenario.colour, stranded))
         # MOM502 reports a tolerated failure that cuts a route.
         cuts = cut_routes(scenario, exempt, self._normal_exemptions) if exempt.cut else []
         if cuts and scenario.colour is not None and not is_tolerated(scenario):

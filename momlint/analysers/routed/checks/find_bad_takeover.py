@@ -1,4 +1,4 @@
-"""MOM409: report clients that have no working failover target or never return to their broker.
+"""MOM409: report clients that have no working failover target.
 
 ``failures.takeover`` maps a broker to its failover targets. A client's *home* is the broker that it uses in normal
 operation. A *colour* is a failure scenario.
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.empty_scenarios import failed_with_targets
 from momlint.analysers.routed.diagnosis.blame import blame
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import row as row_subject
@@ -39,7 +40,6 @@ def find(context: CheckContext) -> Iterator[Draft]:
         return
     yield from _targets_itself(context)
     yield from _fails_with_targets(context)
-    yield from _never_recovers(context)
     yield from _without_target(context)
     yield from _unreachable_after_failover(context)
 
@@ -80,53 +80,18 @@ def _fails_with_targets(context: CheckContext) -> Iterator[Draft]:
         if not colours.size:
             continue
         colour = int(colours[0])
-        all_down = context.names((failed, *targets))
-        witness = Witness(context.colour_name(colour), cut=all_down)
-        target_noun = phrase("failover-target") if len(targets) == 1 else phrase("failover-targets")
+        draft = failed_with_targets(
+            context.topology, (failed, *targets), clients, when=context.when(colour), colour=context.colour_name(colour)
+        )
+        assert draft.witness is not None
         noun = "other failure scenario" if int(colours[-1]) < context.named_colours else "other failure"
         more = f", and in {counted(len(colours) - 1, noun)}" if len(colours) > 1 else ""
-        yield Draft(
-            "MOM409",
-            context.topology.takeover_places[failed],
-            phrase(
-                "fail-with-target",
-                broker=all_down[0],
-                who=target_noun,
-                targets=listed(all_down[1:]),
-                when=context.when(colour),
-            ),
-            label=f"its {clients} cannot fail over in this case{more}",
-            help=f"name a broker that does not fail together with `{all_down[0]}`",
-            data={
-                "broker": all_down[0],
-                "adopter": ", ".join(all_down[1:]),
-                "colours": len(colours),
-                **_role_data(clients),
-            },
-            witness=witness,
-            related=context.colour_defined(witness),
+        yield replace(
+            draft,
+            label=draft.label + more,
+            data={**draft.data, "colours": len(colours)},
+            related=context.colour_defined(draft.witness),
         )
-
-
-def _never_recovers(context: CheckContext) -> Iterator[Draft]:
-    """Report brokers that fail in every colour, so that their clients never return."""
-    if (
-        not context.topology.colours_declared
-        or not context.is_whole("failures.colours")
-        or not len(context.all_colours)
-    ):
-        return
-    for failed in context.topology.takeover:
-        if context.declared_overlay.failed_broker[:, failed].all():
-            yield Draft(
-                "MOM409",
-                context.topology.takeover_places[failed],
-                phrase("always-failed", failed=context.name(failed)),
-                label="its clients never return to it",
-                help=f"declare a scenario in which `{context.name(failed)}` works, or move its clients permanently",
-                data={"broker": context.name(failed)},
-                related=[RelatedDraft(context.topology.colours[0].place, "the first scenario in which it has failed")],
-            )
 
 
 def _tolerated_element(topology: Topology, broker: int) -> str:

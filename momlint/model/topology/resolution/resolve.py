@@ -158,8 +158,15 @@ class Resolver:
         reject_unchecked_forms(context, topology)
         topics.check_simulation(declared_topics, relays=protocol == "relay")
         resolve_bridged(context, brokers, topology)
+        filters = {topic.filter for topic in topology.topics}
+        may_overlap = len(filters) < len(topology.topics) or any(has_wildcards(key, topology.syntax) for key in filters)
         if protocol == "relay":
             reject_routed_fields(context)
+            is_design = self._completing == len(context.documents) and not topology.partial_topics
+            if is_design and may_overlap and len(topology.topics) > 1:
+                from momlint.model.topology.resolution.overlaps import add_overlaps
+
+                add_overlaps(context, topology)
             topics.complete_bridged(topology)
             report_unchecked_requirements(context, topology)
             reject_idle_takeover(context, topology)
@@ -168,7 +175,7 @@ class Resolver:
             add_client_takeovers(topology, membership)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
-            if any(has_wildcards(topic.filter, topology.syntax) for topic in topology.topics):
+            if may_overlap:
                 from momlint.model.topology.resolution.wildcards import resolve_wildcard_subscribers
 
                 resolve_wildcard_subscribers(context, topology)

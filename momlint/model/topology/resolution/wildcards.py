@@ -1,81 +1,89 @@
-"""Resolves the wildcard subscribers of a routed topology.
+"""Lets the entries of a routed topology share their publishers, where their topics are equal or overlap.
 
-A subscriber of ``prices/#`` must also receive ``prices/north``. The entry of the filter therefore gets the publishers
-of each entry that it covers, so that its own budgets apply to these routes.
+A subscriber of ``prices/+/fx`` must also receive what is published as ``prices/north/#``. Its entry therefore gets the
+publishers of the other entry, so that its own budgets apply to these routes.
+
+The matches of one written entry with one plain topic stay apart, because its variables pair their brokers on purpose.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
 
-from momlint.base.phrasing import phrase
-from momlint.findings import Draft
-from momlint.model.topology.covering import TopicIndex, is_filter
+from momlint.findings import Place
+from momlint.model.topology.covering import TopicIndex, covers, is_filter
 from momlint.model.topology.resolution.bridged import regex_mistake
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import UNLISTED, Topic, Topology
 
 
+@dataclass(slots=True)
+class _Shared:
+    """The brokers of the entries that overlap one entry. The `covering_subscribers` get all its topics."""
+
+    publishers: dict[int, None] = field(default_factory=dict)
+    subscribers: dict[int, None] = field(default_factory=dict)
+    covering_subscribers: dict[int, None] = field(default_factory=dict)
+    is_incomplete: bool = False
+
+    def add(self, entries: Iterable[Topic], *, is_covering: bool) -> None:
+        for entry in entries:
+            self.publishers.update(dict.fromkeys(entry.publishers))
+            self.subscribers.update(dict.fromkeys(entry.subscribers))
+            if is_covering:
+                self.covering_subscribers.update(dict.fromkeys(entry.subscribers))
+            self.is_incomplete |= entry.incomplete
+
+
 def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology) -> None:
-    """Give each filter the publishers that it covers, and each covered entry its `wildcard_subscribers`."""
-    by_filter: dict[str, list[Topic]] = {}
-    for topic in topology.topics:
-        by_filter.setdefault(topic.filter, []).append(topic)
-    index = TopicIndex(by_filter, topology.syntax)
-    # The brokers to add, by the filter of the entries that get them.
-    publishers: dict[str, dict[int, None]] = {}
-    subscribers: dict[str, dict[int, None]] = {}
-    # The filters that are invalid, or cover an entry which may lack a publisher.
-    incomplete: set[str] = set()
-    for wide, entries in by_filter.items():
-        if not is_filter(wide, topology.syntax):
-            continue
-        if mistake := regex_mistake(wide, topology.syntax, entries[0].place.key):
-            context.drafts.append(mistake)
-            incomplete.add(wide)
-        receivers = dict.fromkeys(broker for entry in entries for broker in entry.subscribers)
-        senders = publishers[wide] = {}
-        for narrow in index.covered_by(wide):
-            subscribers.setdefault(narrow, {}).update(receivers)
-            for entry in by_filter[narrow]:
-                senders.update(dict.fromkeys(entry.publishers))
-                if entry.incomplete:
-                    incomplete.add(wide)
-    if not publishers:
-        return
-    topics = []
-    # Entries that differ only in their publishers, as those of a `for_each` may, need the added routes only once.
-    served: set[Topic] = set()
-    for topic in topology.topics:
-        completed = topic
-        if topic.subscribers and topic.filter in publishers:
-            subscription = replace(topic, name=topic.filter, place=topology.place, publishers=(), publisher_index=())
-            subscription = replace(subscription, subscriber_index=(), stated_filter=None)
-            if subscription not in served or not topic.publishers:
-                completed = _with_publishers(topic, list(publishers[topic.filter]))
-            served.add(subscription)
+    """Give each entry of a routed topology the publishers that it overlaps, and its `wildcard_subscribers`."""
+    syntax = topology.syntax
+    by_filter = _by_filter(context, topology.topics)
+    index = TopicIndex(by_filter, syntax)
+    completed: dict[str, Topic] = {}
+    for text, by_entry in by_filter.items():
+        overlapping = index.overlapping(text)
+        for written, topics in by_entry.items():
+            shared = _Shared()
+            if mistake := regex_mistake(text, syntax, topics[0].place.key):
+                context.drafts.append(mistake)
+                shared.is_incomplete = True
+            for other in overlapping:
+                for other_written, entries in by_filter[other].items():
+                    if other_written != written or is_filter(text, syntax):
+                        shared.add(entries, is_covering=covers(other, text, syntax))
+            completed.update(_completed(topics, shared))
+    topology.topics = [completed[topic.name] for topic in topology.topics]
+
+
+def _by_filter(context: ResolutionContext, topics: Iterable[Topic]) -> dict[str, dict[Place, list[Topic]]]:
+    """Group the entries by their filter, and then by the written entry that they come from."""
+    by_filter: dict[str, dict[Place, list[Topic]]] = {}
+    for topic in topics:
+        by_filter.setdefault(topic.filter, {}).setdefault(context.origins.written(topic.place), []).append(topic)
+    return by_filter
+
+
+def _completed(topics: Sequence[Topic], shared: _Shared) -> dict[str, Topic]:
+    """Add the shared brokers to the matches of one written entry, and return these by their names."""
+    completed = {}
+    # Matches that differ only in their publishers need the added routes only once.
+    served: set[tuple[object, ...]] = set()
+    for topic in topics:
+        subscription = topic.subscribers, topic.tags, topic.max_hops, topic.max_latency_ms, topic.normal_latency_ms
+        publishers = topic.publishers
+        if topic.subscribers and (subscription not in served or not publishers):
+            publishers = tuple(dict.fromkeys((*publishers, *shared.publishers)))
+        served.add(subscription)
+        # An added publisher need not reach the subscribers of an entry that overlaps another part of the filter.
+        receivers = shared.covering_subscribers if topic.subscribers else shared.subscribers
         own = set(topic.subscribers)
-        others = tuple(broker for broker in subscribers.get(topic.filter, ()) if broker not in own)
-        if others and not topic.subscribers:
-            _report_idle_budgets(context, topic)
-        is_incomplete = topic.incomplete or topic.filter in incomplete
-        topics.append(replace(completed, wildcard_subscribers=others, incomplete=is_incomplete))
-    topology.topics = topics
-
-
-def _with_publishers(topic: Topic, brokers: Sequence[int]) -> Topic:
-    publishers = tuple(dict.fromkeys((*topic.publishers, *brokers)))
-    unlisted = (UNLISTED,) * (len(publishers) - len(topic.publishers))
-    return replace(topic, publishers=publishers, publisher_index=(*topic.publisher_index, *unlisted))
-
-
-def _report_idle_budgets(context: ResolutionContext, topic: Topic) -> None:
-    """Warn of the budgets of an entry that has only wildcard subscribers, to which they do not apply."""
-    budgets = ((topic.max_latency_ms, topic.latency_place), (topic.max_hops, topic.hops_place))
-    for budget, place in budgets:
-        if budget is not None and not topic.incomplete:
-            key = place.path[-1]
-            message = phrase("idle-key", key=key, why=phrase("only-wildcard-subscribers"))
-            help_ = f"move `{key}` to the entry of the filter, or list the subscribers here"
-            context.drafts.append(Draft("MOM102", place.key, message, help_, warned=True))
+        completed[topic.name] = replace(
+            topic,
+            publishers=publishers,
+            publisher_index=(*topic.publisher_index, *[UNLISTED] * (len(publishers) - len(topic.publishers))),
+            wildcard_subscribers=tuple(broker for broker in receivers if broker not in own),
+            incomplete=topic.incomplete or shared.is_incomplete,
+        )
+    return completed

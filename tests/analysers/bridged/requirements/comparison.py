@@ -41,7 +41,9 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
     findings = json.loads(render("json", replace(report, findings=unmerged)).text)["findings"]
     empty = {finding.get("data", {}).get("colour", "tolerate") for finding in findings if finding["code"] == "MOM503"}
     cutting = {finding["data"]["colour"] for finding in findings if finding["code"] == "MOM506"}
-    findings = [finding for finding in findings if finding["code"] not in ("MOM503", "MOM506")]
+    stranded = {finding["data"]["broker"] for finding in findings if finding["code"] == "MOM409"}
+    has_empty_requirement = any(finding["code"] == "MOM205" for finding in findings)
+    findings = [finding for finding in findings if finding["code"] not in ("MOM205", "MOM409", "MOM503", "MOM506")]
     differences = [difference for finding in findings for difference in _objections(deployment, finding)]
     for code, stage in expected.stages.items():
         if not any(
@@ -56,6 +58,8 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
     results: dict[str, tuple[object, object]] = {
         "verdict": (verdict_text(report).partition(":")[0], verdict),
         "required routes": (report.proof.required_routes, sum(expected.routes.values())),
+        "stranded brokers": (stranded, expected.stranded),
+        "empty requirement": (has_empty_requirement, expected.has_empty_requirement),
         "empty scenarios": (empty, expected.empty),
         "scenarios that cut a route": (cutting, expected.cutting),
         "exempt routes": (report.proof.exempt_routes, expected.exempt.total()),
@@ -88,9 +92,9 @@ def _essential(codes: Set[str]) -> set[str]:
 def verdict_of(expected: Expected) -> str:
     """Return the words that begin the verdict. Warnings alone give "Not proved"."""
     has_errors = any(code != "MOM804" and stage != "standby" for code, stage in expected.stages.items())
-    if has_errors or expected.has_cut:
+    if has_errors or expected.has_cut or expected.stranded:
         return "Failed"
-    return "Not proved" if expected.stages or expected.empty else "Proved"
+    return "Not proved" if expected.stages or expected.empty or expected.has_empty_requirement else "Proved"
 
 
 def _objections(deployment: Deployment, finding: Finding) -> Iterator[str]:

@@ -42,6 +42,10 @@ class Expected:
     cutting: set[str] = field(default_factory=set)
     #: Whether any colour exempts such a route, even an empty one. That is an error.
     has_cut: bool = False
+    #: The brokers that can fail together with all their takeover targets.
+    stranded: set[str] = field(default_factory=set)
+    #: Whether brokers can fail, but none that has a takeover, or a budget has no route between two brokers.
+    has_empty_requirement: bool = False
 
 
 def code_of(violation: Violation, scenario: Scenario, stage: Stage) -> str | None:
@@ -80,7 +84,13 @@ def expected_of(deployment: Deployment) -> Expected:
     routes = [route for entry in deployment.entries for route in _counted(deployment, entry)]
     if not all(normal.is_exempt(*route) for route in routes):
         empty = (name for name, failed in deployment.colours.items() if _exempts(Scenario(deployment, failed), routes))
-        expected.empty.update(empty)
+        expected.empty.update(name for name in empty if not _strands_an_end(deployment, name, routes))
+    failures = [*colours, *scenarios["tolerate"]]
+    expected.stranded.update(*map(_stranded, failures))
+    failing = {broker for scenario in failures for broker in deployment.brokers if broker in scenario.failed}
+    if deployment.kind == "yaml" and deployment.takeover and (failing or not deployment.colours):
+        expected.has_empty_requirement = failing.isdisjoint(deployment.takeover)
+    expected.has_empty_requirement |= any(_has_local_budget(deployment, entry) for entry in deployment.entries)
     for name, failed in deployment.colours.items():
         colour = Scenario(deployment, failed)
         served = (route for route in routes if colour.origin(route[0]) and colour.home(broker_of(route[1])))
@@ -118,6 +128,31 @@ def expected_of(deployment: Deployment) -> Expected:
             for code in filter(None, codes):
                 expected.stages.setdefault(code, stage)
     return expected
+
+
+def _has_local_budget(deployment: Deployment, entry: Entry) -> bool:
+    """Return whether an entry limits the hops of a topic whose two ends are always at one broker."""
+    pairs = pairs_of(deployment, entry)
+    if deployment.kind != "yaml" or entry.max_hops is None or len(pairs) != 1:
+        return False
+    ((source, end),) = pairs
+    targets = deployment.takeover.get(source)
+    return source == end and deployment.publisher_takeover.get(source, targets) == targets
+
+
+def _stranded(scenario: Scenario) -> set[str]:
+    """Return the brokers whose takeover has no working target for their publishers or their subscribers."""
+    return {
+        broker for broker in scenario.deployment.takeover if not (scenario.origin(broker) and scenario.home(broker))
+    }
+
+
+def _strands_an_end(deployment: Deployment, name: str, routes: list[tuple[str, str | Queue]]) -> bool:
+    """Return whether a colour stops an end of a route in spite of its takeover."""
+    colour = Scenario(deployment, deployment.colours[name])
+    ends = {source for source, _ in routes if not colour.origin(source)}
+    ends |= {broker_of(end) for _, end in routes if not colour.home(broker_of(end))}
+    return not ends.isdisjoint(deployment.takeover)
 
 
 def _duplicates_without(scenario: Scenario, connections: set[str]) -> bool:

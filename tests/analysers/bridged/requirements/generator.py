@@ -147,7 +147,17 @@ def _with_entries(rng: Random, deployment: Deployment, entries: dict[str, Entry]
                 break
     if not entries:
         entries["a/b"] = Entry("a/b", deployment.brokers[:1], deployment.brokers[1:2])
-    return replace(deployment, entries=tuple(entries.values()))
+    kept: list[Entry] = []
+    for entry in entries.values():
+        # Without broker files, overlapping entries share their publishers. The walker checks each entry alone.
+        if deployment.kind != "yaml" or not any(_overlap(entry.key, other.key) for other in kept):
+            kept.append(entry)
+    return replace(deployment, entries=tuple(kept))
+
+
+def _overlap(key: str, other: str) -> bool:
+    topics = (topic for length in (1, 2, 3) for topic in product("abp", repeat=length))
+    return any(matches(key, topic) and matches(other, topic) for topic in topics)
 
 
 def _faults(scenario: Scenario, entry: Entry) -> set[str]:

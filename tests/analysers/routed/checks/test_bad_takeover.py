@@ -29,8 +29,6 @@ def expected(text: str) -> tuple[set[tuple[str, str]], dict[str, tuple[int, tupl
             kinds.add(("itself", name[broker]))
         elif any({broker, adopter} <= failed[c] for c in colours):
             kinds.add(("together", name[broker]))
-        if all(broker in failed[c] for c in colours):
-            kinds.add(("never back", name[broker]))
     clients = {b for topic in topology.topics for b in (*topic.publishers, *topic.subscribers)}
     for broker in clients:
         if broker not in topology.takeover and any(broker in failed[c] for c in colours):
@@ -72,8 +70,6 @@ def reported(drafts: list[Draft]) -> tuple[set[tuple[str, str]], dict[str, tuple
             kinds.add(("itself", str(path[2])))
         elif "fail together" in draft.message:
             kinds.add(("together", str(path[2])))
-        elif "fails in every failure scenario" in draft.message:
-            kinds.add(("never back", str(path[2])))
         else:
             assert draft.affected is not None
             assert str(path[2]) not in lost
@@ -96,7 +92,7 @@ def test_random_topologies_cover_every_fault() -> None:
         kinds, out_of_reach = expected(random_text(seed))
         seen |= {kind for kind, _ in kinds}
         lost += bool(out_of_reach)
-    assert seen == {"itself", "together", "never back", "nobody"}
+    assert seen == {"itself", "together", "nobody"}
     assert lost > 20
 
 

@@ -9,4 +9,3 @@ topics:
 failures:
   colours: {a: [1], b: [1, 2--3]}
   takeover: {1: 3}
-# expect: MOM409 11:14-11:18

@@ -1,0 +1,143 @@
+"""Lets the entries of a bridged topology share their publishers, where their topics overlap.
+
+    "md/eu/#": {publishers: [fra], subscribers: [lon]}
+    "md/+/fx": {publishers: [nyc], subscribers: [chi]}
+
+also requires ``md/eu/fx`` from ``fra`` to ``chi``, and from ``nyc`` to ``lon``. Links have filters, so each overlap
+becomes an entry of its own. The matches of one written entry stay apart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.model.topology.covering import TopicIndex, common_filters
+from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolved import UNLISTED, Topic, Topology
+
+#: The most entries that the overlaps may add.
+MAX_OVERLAPS = 100_000
+
+
+@dataclass(slots=True)
+class _Source:
+    """The matches of one written entry that publish one filter. They all have the `subscribers`."""
+
+    name: str
+    subscribers: set[int]
+    publishers: dict[int, None] = field(default_factory=dict)
+    prohibitions: list[ForbiddenBrokers] = field(default_factory=list)
+    #: The subscribers of the entries that have got its publishers.
+    listeners: dict[int, None] = field(default_factory=dict)
+
+
+def add_overlaps(context: ResolutionContext, topology: Topology) -> None:
+    """Add an entry for each overlap. These replace an entry that has no publishers of its own."""
+    overlaps = _Overlaps(context, topology)
+    # An entry without publishers may then get other topics too, so the analyser checks it as a subscription.
+    filters = (entry for link in topology.links for entry in link.filters or ())
+    has_other_sources = topology.publications or any(entry.strip or entry.add or entry.to for entry in filters)
+    topics: list[Topic] = []
+    for topic in topology.topics:
+        added = []
+        if _keeps_its_name(topic) and (topic.publishers or not (has_other_sources or topic.forbids or topic.queues)):
+            added = [*overlaps.entries_for(topic)]
+        if topic.publishers or not added:
+            topics.append(topic)
+        elif unserved := _unserved(topic, added):
+            topics.append(unserved)
+        topics += added
+        if len(topics) > len(topology.topics) + MAX_OVERLAPS:
+            message = phrase("expansion-too-large", limit=f"{MAX_OVERLAPS:,}", what="overlaps between topics")
+            context.drafts.append(Draft("MOM102", topic.place.key, message, "narrow the filters"))
+            context.incomplete.add("topics")
+            return
+    topology.topics = [overlaps.with_listeners(topic) for topic in topics]
+
+
+def _unserved(topic: Topic, added: Sequence[Topic]) -> Topic | None:
+    """Return an entry without publishers with only the subscribers that no `added` entry has, if there are any."""
+    positions = dict(zip(topic.subscribers, topic.subscriber_index, strict=True))
+    for entry in added:
+        for broker in (*entry.publishers, *entry.subscribers):
+            positions.pop(broker, None)
+    if not positions:
+        return None
+    return replace(topic, subscribers=tuple(positions), subscriber_index=tuple(positions.values()))
+
+
+def _keeps_its_name(topic: Topic) -> bool:
+    """Return whether an entry is whole, and has one topic at the brokers of both ends."""
+    return not (topic.arrives_as or topic.incomplete or topic.clients)
+
+
+class _Overlaps:
+    """The publishing entries of a topology, by their filter and their written entry."""
+
+    def __init__(self, context: ResolutionContext, topology: Topology) -> None:
+        self._context = context
+        self._syntax = topology.syntax
+        self._sources: dict[str, dict[Place, _Source]] = {}
+        for topic in topology.topics:
+            if topic.publishers and _keeps_its_name(topic):
+                by_entry = self._sources.setdefault(topic.filter, {})
+                source = _Source(topic.name, set(topic.subscribers))
+                source = by_entry.setdefault(context.origins.written(topic.place), source)
+                source.subscribers.intersection_update(topic.subscribers)
+                source.publishers.update(dict.fromkeys(topic.publishers))
+                if topic.forbids:
+                    source.prohibitions.append(topic.never)
+        self._index = TopicIndex(self._sources, topology.syntax)
+
+    def entries_for(self, topic: Topic) -> Iterator[Topic]:
+        """Yield the routes from the publishers of other entries to the subscribers of one."""
+        written = self._context.origins.written(topic.place)
+        for text in self._index.overlapping(topic.filter):
+            for place, source in self._sources[text].items():
+                entry = None if place == written else _routes_from(source, topic)
+                if entry is None:
+                    continue
+                filters = common_filters(topic.filter, text, self._syntax)
+                if not filters:
+                    message = phrase("overlap-not-checked", key=topic.name, other=source.name)
+                    help_ = "narrow one of the two filters, or give both entries the same publishers"
+                    self._context.drafts.append(Draft("MOM816", topic.place.key, message, help_))
+                for common in filters:
+                    suffix = f" as {common}" if len(filters) > 1 else ""
+                    yield replace(entry, name=f"{topic.name} from {source.name}{suffix}", stated_filter=common)
+                source.listeners.update(dict.fromkeys(entry.subscribers))
+
+    def with_listeners(self, topic: Topic) -> Topic:
+        """Return an entry that has no subscribers of its own with its `wildcard_subscribers`."""
+        if topic.subscribers:
+            return topic
+        source = self._sources.get(topic.filter, {}).get(self._context.origins.written(topic.place))
+        return topic if source is None else replace(topic, wildcard_subscribers=tuple(source.listeners))
+
+
+def _routes_from(source: _Source, topic: Topic) -> Topic | None:
+    """Return an entry with the publishers of `source`, without the routes that either entry requires or forbids."""
+    own = set(topic.publishers)
+    publishers = tuple(broker for broker in source.publishers if broker not in own)
+    requires_more = not own or topic.durable or topic.has_latency_budget or topic.max_hops is not None
+    positions = {}
+    for broker, position in zip(topic.subscribers, topic.subscriber_index, strict=True):
+        is_new = (requires_more or broker not in source.subscribers) and (broker,) != publishers
+        if is_new and not any(broker in never for never in source.prohibitions):
+            positions[broker] = position
+    if not (publishers and positions):
+        return None
+    return replace(
+        topic,
+        publishers=publishers,
+        publisher_index=(UNLISTED,) * len(publishers),
+        subscribers=tuple(positions),
+        subscriber_index=tuple(positions.values()),
+        never=NO_BROKERS,
+        never_hosted=(),
+        queues=(),
+    )
