@@ -8,8 +8,16 @@ verdict:
   doubts: [loop-freedom]
   accepted_as: accepted-cycles
   by_reason:
-    leaf-cycle: {accepted_as: ""}
-    second-remote: {accepted_as: ""}
+    leaf-cycle:  # The servers may close any connection of the cycle.
+      doubts: [loop-freedom, delivery]
+      link: broken
+      condition: connect
+      accepted_as: ""
+    second-remote:
+      doubts: [loop-freedom, delivery]
+      link: doubted
+      condition: connect
+      accepted_as: ""
 why: >-
   The broker detects the loop at run time and drops the message or closes a connection. Brokers beyond a closed
   connection are cut off, and some versions do not detect every loop. In a topology file without broker
@@ -17,7 +25,8 @@ why: >-
   and the verdict names the guard as an assumption.
 remedy: >-
   Remove one link from the cycle, unless you need it for redundancy. To keep the cycle, suppress the finding, which lets
-  the verdict be `Proved`. A cycle of NATS leaf nodes cannot be accepted, because the server keeps disconnecting.
+  the verdict be `Proved`. A cycle of NATS leaf nodes cannot be accepted, because the servers keep disconnecting.
+  A requirement that needs one of its connections fails.
 mend: >-
   Removes a connection, one direction of it, or a filter, provided no delivery is lost or weakened.
 bad: |

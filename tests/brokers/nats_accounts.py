@@ -7,6 +7,7 @@ import re
 import subprocess
 import time
 from collections import Counter
+from contextlib import contextmanager
 from functools import cache
 
 import nats
@@ -26,15 +27,26 @@ def deliveries(files, ports, folder, brokers, subjects, filters):
     """Publish each subject at each of the `brokers`, which are ``server`` or ``server/ACCOUNT``.
 
     Return the number of copies by (publisher, subject, subscriber, delivered subject). Each URL in `files` must lead
-    to one connection.
+    to one connection. `filters` lists the subscriptions of every broker, or is a mapping with those of each.
     """
+    with connected(files, ports, folder):
+        return asyncio.run(_exchange(ports, brokers, subjects, by_broker(filters, brokers)))
+
+
+def by_broker(filters, brokers):
+    return filters if isinstance(filters, dict) else dict.fromkeys(brokers, filters)
+
+
+@contextmanager
+def connected(files, ports, folder):
+    """Run the servers, and wait for one connection for each URL."""
     ends = 2 * sum(text.count("://") for text in files.values())
     with running([program("nats-server"), "-D", "-c"], files, ports, folder) as logs:
         until = time.monotonic() + stretched(20)
         while sum(_connections(path.read_text()) for path in logs.values()) < ends:
             assert time.monotonic() < until, [path.read_text() for path in logs.values()]
             time.sleep(0.05)
-        return asyncio.run(_exchange(ports, brokers, subjects, filters))
+        yield
 
 
 def _connections(log):
@@ -54,7 +66,7 @@ async def _exchange(ports, brokers, subjects, filters):
             if not message.subject.startswith("$"):
                 copies[*message.data.decode().split(), name, message.subject] += 1
 
-        for subject_filter in filters:
+        for subject_filter in filters.get(name, ()):
             await client.subscribe(subject_filter, cb=arrived)
         await client.flush()
     await asyncio.sleep(stretched(0.7))  # The subscriptions propagate.

@@ -166,7 +166,7 @@ def test_two_server_clusters_with_a_remote_each(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_gateways_and_an_uplink(tmp_path: Path) -> None:
-    """Messages pass between a gateway and a leaf node remote."""
+    """Messages pass between a gateway and a leaf node remote while every server has a subscriber."""
     files = {
         "a": PLAIN.format("a") + GATEWAY.format("east", "west", "b") + UP.format("hub"),
         "b": PLAIN.format("b") + GATEWAY.format("west", "east", "a"),
@@ -176,7 +176,7 @@ def test_gateways_and_an_uplink(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_leaf_node_forwards_between_two_hubs(tmp_path: Path) -> None:
+def test_a_leaf_node_with_a_subscriber_forwards_between_two_hubs(tmp_path: Path) -> None:
     remotes = ", ".join(f'{{ url: "nats-leaf://{hub}.example:7422" }}' for hub in ("north", "south"))
     ferry = PLAIN.format("ferry") + f"leafnodes {{ remotes: [ {remotes} ] }}\n"
     agree({"north": HUB.format("north"), "south": HUB.format("south"), "ferry": ferry}, 2, tmp_path)

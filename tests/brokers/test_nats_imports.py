@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.brokers.nats_accounts import deliveries
-from tests.brokers.nats_networks import HUB, SUBJECTS, cluster, leaf, predicted, servers
+from tests.brokers.nats_networks import HUB, SUBJECTS, assert_each_subscriber_alone, cluster, leaf, predicted, servers
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
@@ -47,13 +47,24 @@ CASES = {
 }
 
 
-@pytest.mark.parametrize("case", list(CASES)[: None if ALL else 4])
-def test_deliveries_between_accounts(case, tmp_path):
+def brokers_of(case):
     brokers = {}
     for name, text in CASES[case].items():
         accounts = ("/A", "/B", "/C") if "accounts" in text else ("",)
         for account in accounts:
             brokers[f"{name}{account}"] = text
+    return brokers
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("case", CASES)
+def test_one_subscriber_at_a_time(case, tmp_path):
+    assert_each_subscriber_alone(tmp_path, brokers_of(case), [">"])
+
+
+@pytest.mark.parametrize("case", list(CASES)[: None if ALL else 4])
+def test_deliveries_between_accounts(case, tmp_path):
+    brokers = brokers_of(case)
     files, ports = servers(brokers)
     seen = deliveries(files, ports, tmp_path, brokers, SUBJECTS, [">"])
     between = {key: count for key, count in seen.items() if key[0] != key[2]}

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from tests.brokers.nats_accounts import deliveries
-from tests.brokers.nats_networks import HUB, SUBJECTS, cluster, leaf, predicted, servers
+from tests.brokers.nats_networks import HUB, SUBJECTS, assert_each_subscriber_alone, cluster, leaf, predicted, servers
 from tests.brokers.processes import program
 from tests.support.budget import ALL
 from tests.support.repositories import check, codes, write
@@ -81,6 +81,12 @@ def test_deliveries_between_brokers(case, tmp_path):
     between = {key: count for key, count in seen.items() if key[0] != key[2]}
     faults = ["MOM830"] if case == "responses only" else []
     assert predicted(tmp_path, files, brokers, filters, faults) == between != {}
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("case", CASES)
+def test_one_subscriber_at_a_time(case, tmp_path):
+    assert_each_subscriber_alone(tmp_path, *CASES[case], faults=["MOM830"] if case == "responses only" else [])
 
 
 def test_a_hub_with_users_refuses_a_remote_without_a_login(tmp_path):

@@ -54,13 +54,17 @@ class EndNames:
                     standby = tuple(name for name in names if name not in (local, remote))
                 tail, head = (local, remote) if route.outward else (remote, local)
                 link = Link(broker, route, tail, head, standby)
+                if route.local.standby:
+                    names = dict.fromkeys(self._peers.name(*node) for node in route.local.standby)
+                    others = tuple(name for name in names if name not in (local, remote))
+                    link = link._replace(local_alternatives=others)
                 may_choose = self._has_replicas or route.remote.any_of or route.local.any_of
                 yield self._with_choices(link, local, remote) if may_choose and not broker.family.routed else link
 
     def _with_choices(self, link: Link, local: str, remote: str) -> Link:
         """Add the address choices of both ends. Their other nodes also become standbys."""
         route = link.route
-        remotes, locals_ = [remote, *link.alternatives], [local]
+        remotes, locals_ = [remote, *link.alternatives], [local, *link.local_alternatives]
         choices = (
             *self._choices(link, route.remote, remotes, local, at_head=route.outward),
             *self._choices(link, route.local, locals_, remote, at_head=not route.outward),

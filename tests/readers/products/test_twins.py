@@ -391,8 +391,8 @@ def test_leaf_nodes_and_gateways_make_a_tree_together(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_messages_pass_between_gateways_and_leaf_remotes(tmp_path: Path) -> None:
-    """On nats-server 2.9.10, every server gets each message once. Routes do not forward in this way."""
+def test_a_remote_serves_neither_gateways_nor_routes(tmp_path: Path) -> None:
+    """On nats-server 2.9.10, a lone subscriber gets nothing across the server that has the remote."""
     east, west = gateway("east", "west", "b"), gateway("west", "east", "a")
     files = {
         "a.conf": nats("a", cluster("east"), east, uplinks("hub")),
@@ -402,9 +402,9 @@ def test_messages_pass_between_gateways_and_leaf_remotes(tmp_path: Path) -> None
     several = {"a.conf": nats("a", cluster("e", "b"), uplinks("hub")), "b.conf": nats("b", cluster("e", "a"))}
     for source, target in (("hub", "b"), ("b", "hub"), ("hub", "a"), ("a", "b")):
         more = f"publications: [{{at: {source}, filter: x}}]\nsubscriptions: [{{at: {target}, filter: x}}]\n"
-        assert grave(manifest(files, more, tmp_path)) == []
-        outcomes = grave(manifest({**several, "hub.conf": files["hub.conf"]}, more, tmp_path))
-        assert [outcome[0] for outcome in outcomes] == (["MOM803"] if {source, target} == {"hub", "b"} else [])
+        for servers in (files, files | several):
+            outcomes = grave(manifest(servers, more, tmp_path))
+            assert [outcome[0] for outcome in outcomes] == (["MOM803"] if {source, target} == {"hub", "b"} else [])
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
+from itertools import chain
 from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
@@ -16,19 +17,20 @@ from momlint.readers.products.nats.validation import assumed
 from momlint.readers.products.refused_links import report_same_name
 
 _Node: TypeAlias = tuple[str, str]
-_Setting: TypeAlias = tuple[BrokerBuilder, At]
+#: The settings that connect two clusters. Each server of a leaf cluster has its own remote.
+_Edge: TypeAlias = Sequence[tuple[BrokerBuilder, At]]
 
 
 class Trees:
     """The connections between NATS clusters, used to detect leaf node cycles.
 
-    They form a forest whose nodes are (cluster, account). Each edge has the location of the setting that adds it.
+    They form a forest whose nodes are (cluster, account).
     """
 
     def __init__(self) -> None:
-        self.edges: dict[_Node, list[tuple[_Setting, _Node]]] = defaultdict(list)
+        self.edges: dict[_Node, list[tuple[_Edge, _Node]]] = defaultdict(list)
 
-    def join(self, cluster: _Node, other: _Node, by: _Setting) -> tuple[_Setting, ...] | None:
+    def join(self, cluster: _Node, other: _Node, by: _Edge) -> tuple[_Edge, ...] | None:
         """Connect two clusters. If that would close a cycle, return the existing path between them instead."""
         path = dict(shortest_paths(cluster, self.edges.__getitem__)).get(other)
         if path is None:
@@ -48,16 +50,17 @@ def gateway_forest(mesh: Meshes) -> Trees:
             continue
         setting = broker, server_of(broker).gateway_at or block_at(broker)
         for account in {node.key for node in first_server.nodes} & {node.key for node in broker.nodes}:
-            trees.join((ends[0], account), (ends[1], account), setting)
+            trees.join((ends[0], account), (ends[1], account), [setting])
     return trees
 
 
-def report_cycle(mesh: Meshes, broker: BrokerBuilder, leaf: LeafRemote, path: Sequence[_Setting]) -> None:
-    """Report a remote that closes a cycle.
+def report_cycle(mesh: Meshes, cycle: Sequence[_Edge]) -> list[tuple[str, At]]:
+    """Report a cycle at its first setting, which is the remote that closes it. Return the settings that it breaks.
 
     The server normally detects the loop, disconnects and retries. It does not if two clusters of one supercluster
     connect to the same hub; messages then loop.
     """
+    (broker, closing_at), *path = chain.from_iterable(cycle)
     gateways = [(other, at) for other, at in path if server_of(other).gateway_at == at]
     uplinks = [broker, *(other for other, at in path if (other, at) not in gateways)]
     meshes = {mesh.meshes.of[server.id] for server in (*uplinks, *(other for other, _ in gateways))}
@@ -67,11 +70,15 @@ def report_cycle(mesh: Meshes, broker: BrokerBuilder, leaf: LeafRemote, path: Se
     )
     if gateways and len(meshes) == 1:
         code, message = "MOM801", phrase("supercluster-loop")
-        help_ = "keep the leaf node remote in only one of the clusters"
+        help_ = (
+            "remove these remotes, and give each server of the hub a remote to one of the clusters; "
+            "or remove the gateways, and give every server a remote to the hub"
+        )
     else:
         code, message = "MOM802", phrase("leaf-cycle")
         help_ = "remove one remote from the cycle: leaf nodes and their hubs must form a tree"
-    broker.report(code, leaf.at, message, help_, label="closes the cycle", related=related)
+    broker.report(code, closing_at, message, help_, label="closes the cycle", related=related)
+    return [(server.id, at) for server, at in path] if code == "MOM802" else []
 
 
 def shares_cluster_name(broker: BrokerBuilder, hub: BrokerBuilder | None) -> bool:

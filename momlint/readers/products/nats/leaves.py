@@ -2,6 +2,7 @@
 
 A remote serves only the server that declares it, so every server of a leaf cluster needs one. A hub never sends a
 message back to the cluster that it came from. A remote is therefore in the split-horizon group of the leaf's mesh.
+With ``hub: true``, the server that accepts the connection is the leaf node.
 
 ``deny_imports`` and the ``subscribe.deny`` of the hub's user block subjects from the hub. Once a client of the leaf
 subscribes to a wildcard that covers one of the denied subjects, the server blocks all of them in both directions.
@@ -9,13 +10,14 @@ subscribes to a wildcard that covers one of the denied subjects, the server bloc
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from itertools import permutations
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.link_traits import TLS
 from momlint.model.network.broker import Broker
+from momlint.model.network.locations import At
 from momlint.model.network.model import End, Filter, NodeId, Route
 from momlint.model.network.peers import Linked, Peers
 from momlint.readers.products.builder import BrokerBuilder
@@ -32,10 +34,12 @@ from momlint.readers.products.nats.leaf_faults import (
     report_second,
     shares_cluster_name,
 )
+from momlint.readers.products.nats.leaf_transit import link_transit
 from momlint.readers.products.nats.logins import log_in
 from momlint.readers.products.nats.lone_servers import check_lone_servers
 from momlint.readers.products.nats.mappings import apply_mappings
 from momlint.readers.products.nats.mesh_imports import link_mesh_imports
+from momlint.readers.products.nats.mesh_links import MeshLinks
 from momlint.readers.products.nats.meshes import Meshes, RouteHandle, id_prefix
 from momlint.readers.products.nats.operator_mode import check_resolvers
 from momlint.readers.products.nats.permissions import SubjectRule, reachable
@@ -45,9 +49,6 @@ from momlint.readers.products.nats.server_names import check_leaf_names, check_m
 from momlint.readers.products.nats.subjects import covers, is_wild, matches_literally
 from momlint.readers.products.refused_links import report_refused
 from momlint.readers.products.settings import NOT_MODELLED
-
-#: The largest number of hubs of a leaf cluster between which traffic is modelled.
-MAX_HUBS = 16
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
@@ -64,7 +65,9 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     attach_clients(linker)
     streams = link_streams(meshes)
     apply_mappings(meshes, leaves.links, streams.routes)
-    link_mesh_imports(meshes, leaves.links)
+    mesh_links = MeshLinks(meshes, leaves.links)
+    link_transit(meshes, mesh_links, leaves.looping, leaves.disconnecting)
+    link_mesh_imports(meshes, mesh_links)
     check_mesh_names(meshes)
     check_lone_servers(linker)
     uplinks = (
@@ -108,8 +111,13 @@ class _Leaves:
     def __init__(self, meshes: Meshes, linker: Linker) -> None:
         self.mesh, self.linker = meshes, linker
         self.links: list[RouteHandle] = []
-        #: The remotes and their outward links by the leaf's (id, account), and the remotes by the hub's.
-        self.uplinks: dict[tuple[str, str], list[tuple[_Remote, RouteHandle]]] = {}
+        #: The superclusters that have remotes to one hub in several clusters.
+        self.looping: set[str] = set()
+        #: The remotes of the cycles that the servers detect, each with the id of its server.
+        self.disconnecting: set[tuple[str, At]] = set()
+        #: The remotes with their outward links.
+        self.uplinks: list[tuple[_Remote, RouteHandle]] = []
+        #: The remotes by the hub's (id, account).
         self.downlinks: dict[tuple[str, str], list[_Remote]] = {}
 
     def remotes(self) -> Iterator[_Remote]:
@@ -125,11 +133,14 @@ class _Leaves:
                     yield _Remote(broker, leaf, number, hub, user)
 
     def link(self, remotes: Sequence[_Remote]) -> None:
-        """Add the links of each remote that closes no cycle, and report the others."""
+        """Add the links of each remote that stays connected, and report the cycles."""
         # The linked remotes, by (leaf server, hub cluster, leaf account, hub account).
         joined: dict[tuple[str, str, str, str], LeafRemote] = {}
-        # The first hub server that is used, by (leaf cluster, hub cluster, leaf account, hub account).
+        # The first hub server that is used, by (leaf mesh, hub cluster, leaf account, hub account).
         first: dict[tuple[str, str, str, str], BrokerBuilder | None] = {}
+        # The remotes that join two clusters, by (leaf cluster, hub cluster, leaf account, hub account).
+        parallel: dict[tuple[str, str, str, str], list[tuple[BrokerBuilder, At]]] = defaultdict(list)
+        cycles = []
         trees, clusters = gateway_forest(self.mesh), self.mesh.clusters.of
         # The leaf servers of each hub cluster, by their ids.
         below: dict[str, dict[str, BrokerBuilder]] = {}
@@ -142,22 +153,28 @@ class _Leaves:
             if (broker.id, *key[1:]) in joined:
                 report_second(broker, leaf, joined[broker.id, *key[1:]])
                 continue
-            if key not in first:
-                path = trees.join((leaf_cluster, leaf.account), (hub_cluster, user.account), (broker, leaf.at))
-                if path is not None:
-                    report_cycle(self.mesh, broker, leaf, path)
-                    continue
-                first[key] = hub
+            leaf_mesh = self.mesh.meshes.of[broker.id]
+            mesh_key = leaf_mesh, *key[1:]
+            parallel[key].append((broker, leaf.at))
+            if len(parallel[key]) == 1:
+                path = trees.join((leaf_cluster, leaf.account), (hub_cluster, user.account), parallel[key])
+                if path is None:
+                    first[mesh_key] = hub
+                else:
+                    cycles.append([parallel[key], *path])
+                    if mesh_key in first:
+                        self.looping.add(leaf_mesh)  # The servers do not detect this cycle, and stay connected.
+            if mesh_key not in first:
+                continue
             joined[broker.id, *key[1:]] = leaf
             below.setdefault(hub_cluster, {})[broker.id] = broker
-            self.add_links(remote, first[key])
+            self.add_links(remote, first[mesh_key])
+        for cycle in cycles:
+            self.disconnecting.update(report_cycle(self.mesh, cycle))
         for brokers in below.values():
             check_cluster_names(self.mesh, [*brokers.values()])
-        for uplinks in self.uplinks.values():
-            for remote, handle in uplinks:
-                self.deny_outwards(remote, handle)
-            if len(uplinks) > 1 and self.mesh.has_many(uplinks[0][0].broker):
-                self.link_hubs(uplinks)
+        for remote, handle in self.uplinks:
+            self.deny_outwards(remote, handle)
 
     def deny_outwards(self, remote: _Remote, handle: RouteHandle) -> None:
         """Block the denied incoming subjects on the outward link too, if a wildcard subscription covers one."""
@@ -189,10 +206,6 @@ class _Leaves:
             ]
             hub = first
         self.report_unmodelled(remote)
-        uplinks = self.uplinks.setdefault((broker.id, leaf.account), [])
-        group = self.mesh.group(broker) if self.mesh.has_many(broker) else self.mesh.own_group(broker)
-        if uplinks and not self.mesh.has_many(broker):
-            group += f", remote {number}"  # A single server forwards messages from one hub to another.
         bridge = f"{id_prefix(leaf.account)}leaf.{number}"
         learnt = [node for node in learnt_hubs(self.mesh, broker, leaf, user.account) if node not in others]
         choices = tuple(hub_choices(self.mesh, broker, leaf, NodeId(hub.id, user.account))) if hub else ()
@@ -207,50 +220,34 @@ class _Leaves:
                 remote=hub_end,
                 local=End(key=leaf.account),
                 durability=core_durability(),
-                connection=group,
+                connection=self.group(remote),
                 global_connection=True,
                 guarantees=frozenset({TLS} if leaf.tls else ()),
                 bridge=bridge,
                 assumes=assumes,
             )
-            self.add(route, remote)
+            self.links.append(RouteHandle.add(broker, route if user.permissions.is_known else route.may_block()))
             if outward:
-                uplinks.append((remote, self.links[-1]))
+                self.uplinks.append((remote, self.links[-1]))
                 self.downlinks.setdefault((hub_end.broker, hub_end.key), []).append(remote)
 
-    def add(self, route: Route, *remotes: _Remote) -> None:
-        is_known = all(remote.user.permissions.is_known for remote in remotes)
-        self.links.append(RouteHandle.add(remotes[0].broker, route if is_known else route.may_block()))
+    def group(self, remote: _Remote) -> str:
+        """Return the split-horizon group of a remote, which is that of the side that is the leaf node."""
+        if not remote.leaf.is_hub or self.joins_clusters(remote):
+            return self.mesh.group(remote.broker)
+        if remote.hub is None:
+            return f"{self.mesh.group(remote.broker)}, remote {remote.number}"
+        return self.mesh.group(remote.hub)
 
-    def link_hubs(self, uplinks: Sequence[tuple[_Remote, RouteHandle]]) -> None:
-        """Link the hubs of one server of a leaf cluster. Each such server forwards its own copy between them.
-
-        The remotes share the cluster's split-horizon group, so this traffic needs direct links.
-        """
-        if len(uplinks) > MAX_HUBS or not all(handle.route.remote.broker for _, handle in uplinks):
-            for remote, _ in uplinks[1:]:
-                message = phrase("two-hubs")
-                remote.broker.incomplete(remote.leaf.at, message, NOT_MODELLED)
-            return
-        for (source, inward), (target, outward) in permutations(
-            ((remote, handle.route) for remote, handle in uplinks), 2
-        ):
-            filters = tuple(source.incoming.both(target.outgoing).filters(outward.at))
-            source_end = End(inward.remote.broker, inward.remote.key, any_of=inward.remote.any_of)
-            cuts = tuple(((remote.broker.id, remote.leaf.at),) for remote in (source, target))
-            route = outward._replace(
-                id=f"{outward.id}.from.{source.number}", local=source_end, filters=filters, cuts=cuts
-            )
-            self.add(route, source, target)
+    def joins_clusters(self, remote: _Remote) -> bool:
+        """Return whether the mesh at either end of a remote has a cluster of several servers."""
+        return any(server and self.mesh.has_many(server) for server in (remote.broker, remote.hub))
 
     def report_unmodelled(self, remote: _Remote) -> None:
         broker, leaf = remote.broker, remote.leaf
         if remote.hub is not None:
             check_same_login(self.mesh, broker, leaf, remote.hub)
-        if self.mesh.has_many(broker) and self.mesh.has_gateways(broker):
-            message = phrase("gateways-and-leaf")
-            broker.incomplete(leaf.at, message, NOT_MODELLED)
-        if leaf.is_hub and any(server and self.mesh.has_many(server) for server in (broker, remote.hub)):
+        if leaf.is_hub and self.joins_clusters(remote):
             broker.incomplete(leaf.at, phrase("hub-in-cluster"), NOT_MODELLED)
 
     def others(self, broker: BrokerBuilder, leaf: LeafRemote, other: BrokerBuilder | None, far: str) -> list[NodeId]:

@@ -88,7 +88,7 @@ def _is_exact(
     broker: BrokerBuilder, account: str, renames: Sequence[Filter], meshes: Meshes, republished: Sequence[str]
 ) -> bool:
     """Return whether renaming on links has the same effect as the mappings of an account."""
-    if len(renames) > MAX_SUBJECTS or meshes.linker.mqtt_bridges or any(route.local.broker for route in broker.routes):
+    if len(renames) > MAX_SUBJECTS or meshes.linker.mqtt_bridges:
         return False
     unmapped = [renamed(rename.pattern, rename) for rename in renames] + [*republished]
     for other in map(server_of, meshes.meshes.around(broker)):

@@ -2,9 +2,6 @@
 
 A server delivers a message from a route or gateway to its clients and leaf nodes, but to no other server of the mesh.
 Every pair of servers in a mesh therefore has a link in each direction, all in one split-horizon group.
-
-Messages do pass between gateways and leaf node remotes (confirmed on 2.9.10). If every cluster has one server, the
-gateways form a separate group to model this. Otherwise these messages are not modelled, and momlint reports that.
 """
 
 from __future__ import annotations
@@ -87,6 +84,8 @@ class Meshes:
         self._connections: dict[tuple[str, str], list[tuple[str, At]]] = defaultdict(list)
         #: The links within clusters.
         self.routes: list[RouteHandle] = []
+        #: The links between clusters.
+        self.gateways: list[RouteHandle] = []
 
     def join(self) -> None:
         """Group the servers into clusters and superclusters."""
@@ -272,7 +271,7 @@ class Meshes:
             remote=remote,
             local=End(key=remote.key),
             durability=core_durability(),
-            connection=self.gateway_group(broker),
+            connection=self.group(broker),
             global_connection=True,
             removable=False,
         )
@@ -281,6 +280,8 @@ class Meshes:
         handle = RouteHandle.add(broker, route)
         if is_route:
             self.routes.append(handle)
+        else:
+            self.gateways.append(handle)
 
     def group(self, broker: BrokerBuilder) -> str:
         """Return the split-horizon group of a server's mesh, named after a cluster or the first server."""
@@ -292,21 +293,6 @@ class Meshes:
         first = next(server for server in self.meshes.around(broker) if server.id == mesh)
         namesakes = self._names[first.called]
         return f"mesh of {first.called if first.called is not None and namesakes == 1 else first.id}"
-
-    def own_group(self, broker: BrokerBuilder) -> str:
-        """Return the split-horizon group of a server that is alone in its cluster."""
-        name = server_of(broker).cluster
-        return self.group(broker) if name is None else f"cluster {name.text}"
-
-    def gateway_group(self, broker: BrokerBuilder) -> str:
-        """Return the split-horizon group of the links between the servers of a mesh."""
-        if self.has_many(broker) or not self.has_gateways(broker):
-            return self.group(broker)
-        return f"gateways of {self.group(broker)}"
-
-    def has_gateways(self, broker: BrokerBuilder) -> bool:
-        """Return whether any server in this server's mesh has a gateway."""
-        return any(server_of(server).gateway_at for server in self.meshes.around(broker))
 
     def has_many(self, broker: BrokerBuilder) -> bool:
         """Return whether any cluster in this server's mesh has several servers."""

@@ -15,9 +15,10 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.base.search import reachable
 from momlint.findings import Severity
-from momlint.model.network.model import End, NodeId, Route
+from momlint.model.network.model import NodeId, Route
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.nats.clients import user_of
+from momlint.readers.products.nats.mesh_links import node_at
 from momlint.readers.products.nats.meshes import Meshes
 from momlint.readers.products.nats.server import NatsMembership, server_of
 from momlint.readers.products.nats.streams import Stream, StreamSource
@@ -66,6 +67,7 @@ class Homes:
 
     def __init__(self, meshes: Meshes) -> None:
         self._by_id = meshes.linker.by_id
+        self._cluster_of = meshes.clusters.of
         # A fault or a gap of a server may be the reason why a request does not arrive.
         self._known = {broker.id for broker in meshes.brokers if _is_known(broker)}
         self._is_known = len(self._known) == len(meshes.brokers)
@@ -74,7 +76,7 @@ class Homes:
         self._leaving: dict[NodeId | None, list[tuple[NodeId | None, Route]]] = defaultdict(list)
         for broker in meshes.brokers:
             for route in broker.routes:
-                self._leaving[_node(broker, route.source)].append((_node(broker, route.target), route))
+                self._leaving[node_at(broker, route.source)].append((node_at(broker, route.target), route))
         placed = (self._place(stream, broker) for broker in meshes.brokers for stream in server_of(broker).streams)
         self.streams = {(entry.home, entry.name): entry for entry in placed}
         self._by_name: dict[str, list[PlacedStream]] = defaultdict(list)
@@ -155,6 +157,10 @@ class Homes:
             self._report_unanswered(placed, start, source.api, name, f"{prefix}.{request}")
             return None
         origin = next(filter(None, (self.streams.get((self.home(end), name)) for end in ends)), None)
+        if origin is not None and self._is_behind_leaf(placed, origin):
+            help_ = "reverse that leaf node connection, or copy the stream to the leaf node first"
+            placed.report("MOM808", source.name, phrase("source-behind-leaf", stream=name), help_)
+            return None
         # An import returns replies by itself. Newer servers can name the consumer in the reply subject.
         is_one_account = not self._same_account(start).isdisjoint(ends)
         if is_one_account and all(self._is_cut(ends, f"$JSC.R.{part}*", [start]) for part in ("", "*.*.*.*.")):
@@ -171,6 +177,39 @@ class Homes:
             help_ = "export `$JS.FC.>` as a service from the origin's account, import it, and allow it on leaf nodes"
             placed.report("MOM808", source.name, phrase("source-without-flow-control", stream=name), help_)
         return origin
+
+    def _is_behind_leaf(self, placed: PlacedStream, origin: PlacedStream) -> bool:
+        """Return whether each path between two streams leads from a leaf node's hub to its gateways or another hub.
+
+        Such a path enters and leaves a cluster in one split-horizon group. See `leaf_transit`.
+        """
+
+        def following(state: tuple[NodeId, str | None]) -> Iterator[tuple[NodeId, str | None]]:
+            node, entered_by = state
+            for target, route in self._leaving[node]:
+                if target is None:
+                    continue
+                if target.broker == node.broker:
+                    yield target, None
+                elif self._cluster_of[target.broker] == self._cluster_of[node.broker]:
+                    yield target, entered_by
+                elif route.connection != entered_by:
+                    yield target, route.connection
+
+        starts: list[tuple[NodeId, str | None]] = [(node, None) for node in self._holders(placed)]
+        reached = {node for node, _ in reachable(starts, following)}
+        return reached.isdisjoint(self._holders(origin))
+
+    def _holders(self, placed: PlacedStream) -> list[NodeId]:
+        """Return a stream's account at the servers of the cluster that it names, or else at its client's server."""
+        assert placed.account is not None
+        holders = []
+        if placed.stream.cluster is not None:
+            for id_, broker in self._by_id.items():
+                cluster = server_of(broker).cluster
+                if cluster is not None and cluster.text == placed.stream.cluster.value:
+                    holders.append(NodeId(id_, placed.account.key))
+        return holders or [placed.account]
 
     def _check_other_domains(self, placed: PlacedStream, start: NodeId, name: Scalar) -> None:
         """Report a source without `external` if another domain declares its origin, and nothing else copies that."""
@@ -286,10 +325,6 @@ def record_memberships(meshes: Meshes, streams: Sequence[PlacedStream]) -> None:
 def _is_known(broker: BrokerBuilder) -> bool:
     server = server_of(broker)
     return broker.ports_known and not (broker.problems or server.open_accounts or unknown_names(server.domain))
-
-
-def _node(broker: BrokerBuilder, end: End) -> NodeId | None:
-    return None if end.addresses and not end.broker else NodeId(end.broker or broker.id, end.key)
 
 
 def _systems(meshes: Meshes) -> dict[str, str]:
