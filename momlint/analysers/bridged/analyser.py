@@ -559,6 +559,9 @@ class _BridgedAnalysis:
         else:
             engines = ("ctl", "smt") if confirmed else ("ctl",)
             recorded[Property.SPECIFICATIONS] = counted_credit(engines, solved=confirmed, asked=self._specifications)
+        if self.outcomes is not None:
+            for name, work in sorted(self.outcomes.queries.trusted):
+                recorded[name] = recorded.get(name, by_graph).trusting(work)
         return {name: recorded.get(name, by_graph) for name in checked}
 
 

@@ -59,6 +59,10 @@ class Ways:
         """Return whether `every` can list the ways."""
         return len(self.choices) < MAX_WAYS and prod(map(self._size, self.choices)) <= MAX_WAYS
 
+    def are_all(self, ways: Collection[Way]) -> bool:
+        """Return whether the result of `covering` has every combination of picks."""
+        return self.are_few and len(ways) + 1 >= prod(map(self._size, self.choices))
+
     def every(self) -> list[Way]:
         """Return every combination of picks. Raises `TooLarge`."""
         return _without_first_picks(self._combinations([[name] for name in self.choices]))

@@ -14,7 +14,6 @@ publishers is an integer with one bit per broker, and `number` is the position o
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache, partial
 from itertools import islice
@@ -23,6 +22,7 @@ from typing import NamedTuple
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.choices.inlet_choices import inlet_diversion
+from momlint.analysers.bridged.deliveries.confirming import SolverShare
 from momlint.analysers.bridged.deliveries.stopped_clients import (
     StoppedClient,
     refused_names,
@@ -35,12 +35,13 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.moves import NO_MOVES, Moves
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.model.time_limits import RequirementLimits
-from momlint.analysers.bridged.search.arrivals import FewestLinkPaths, Leaves, bit_set, members_of
+from momlint.analysers.bridged.search.arrivals import FewestLinkPaths, bit_set, members_of
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck
 from momlint.base.errors import ReplayError
+from momlint.findings.verdict import Property, Trusted
 from momlint.model.topology.resolved_clients import ClientEnd
 
 #: The number of examples of each kind. Beyond it, `DeliveryVerdict.lost` grows only for routes without an example.
@@ -131,7 +132,7 @@ def check_requirements(
     undecided: list[str] | None = None,
     follower: Follower | None = None,
     into: DeliveryVerdict | None = None,
-    copies: Mapping[str, int] = {},
+    with_filters: bool = True,
     limits: RequirementLimits | None = None,
 ) -> DeliveryVerdict:
     """Check delivery, ``max_hops`` and ``never``. Raises `TooLarge`, or `ReplayError` if the engines disagree.
@@ -142,7 +143,7 @@ def check_requirements(
     - `undecided` collects the keys of the requirements that are too large, so that the others are still checked.
     - `follower` is an existing index of the topology for the same subscribers.
     - `into` is an empty verdict to fill, so that the caller keeps the violations found before a time limit.
-    - `copies` has the number of requirements that a key stands for, so that their queries count.
+    - `with_filters` lets the solver check the link filters that ``never`` depends on.
     - `limits` gives each requirement its own time limit. Overdue ones are left out.
     """
     everything = requirements_of(relay) if requirements is None or relay.has_demand_links else requirements
@@ -153,7 +154,7 @@ def check_requirements(
     chosen = [requirement.with_picks() for requirement in chosen]
     verdict = into or DeliveryVerdict(relay)
     verdict.relay = with_demand(relay, everything)
-    leaves, limits = Leaves(relay), limits or RequirementLimits()
+    share, limits = SolverShare(relay, cross_check, with_filters=with_filters), limits or RequirementLimits()
 
     def indexes(follower: Follower) -> tuple[Follower, Follower, _ClientRoutes]:
         # If the subscriptions are not all known, a client of a forbidden broker may create demand.
@@ -162,12 +163,11 @@ def check_requirements(
         return follower, eager, _ClientRoutes(verdict.relay, chosen, cross_check, connected)
 
     def run(requirement: Requirement, follower: Follower, eager: Follower, clients: _ClientRoutes) -> bool:
-        check = _Check(requirement, verdict, cross_check, leaves, connected)
+        check = _Check(requirement, verdict, cross_check, share, connected)
         if requirement.has_clients:
             check.run_with_clients(follower, eager, *clients.check(requirement))
         else:
-            with cross_check.standing_for(copies.get(requirement.topic.name, 1)) if cross_check else nullcontext():
-                check.run(follower, eager)
+            check.run(follower, eager)
         return True
 
     shared = indexes(follower or Follower(verdict.relay, chosen))
@@ -194,7 +194,8 @@ class _ClientRoutes:
         connected: Callable[[str, int], int] | None,
     ) -> None:
         self._ends = EndNodes(relay, requirements)
-        self._cross_check, self._connected, self._leaves = cross_check, connected, Leaves(self._ends.relay)
+        self._cross_check, self._connected = cross_check, connected
+        self._share = SolverShare(self._ends.relay, cross_check)
 
     @cached_property
     def _follower(self) -> Follower:
@@ -204,7 +205,7 @@ class _ClientRoutes:
         """Return the end nodes of a requirement, and the verdict between them. Raises `TooLarge`."""
         routes, verdict = self._ends.routes[requirement.topic.name], DeliveryVerdict(self._ends.relay)
         connected = None if self._connected is None else routes.connected(self._connected)
-        check = _Check(routes.requirement, verdict, self._cross_check, self._leaves, connected)
+        check = _Check(routes.requirement, verdict, self._cross_check, self._share, connected)
         check.run(self._follower, self._follower)
         return routes, verdict
 
@@ -217,10 +218,10 @@ class _Check:
         requirement: Requirement,
         verdict: DeliveryVerdict,
         cross_check: CrossCheck | None,
-        leaves: Leaves,
+        share: SolverShare,
         connected: Callable[[str, int], int] | None,
     ) -> None:
-        self._requirement, self._verdict, self._cross_check, self._leaves = requirement, verdict, cross_check, leaves
+        self._requirement, self._verdict, self._cross_check, self._share = requirement, verdict, cross_check, share
         self._name = requirement.topic.name
         self._never = requirement.never
         self._has_late_example = False
@@ -366,7 +367,7 @@ class _Check:
         if self._cross_check is None:
             return
         deliveries = [
-            ArrivalClaim(self._distinct(followed, origins, targets), targets, arrives=True)
+            ArrivalClaim(self._share.publishers(followed, origins, targets), targets, arrives=True)
             for origins, targets in delivered.items()
         ]
         confirm = partial(self._confirm, followed, every_choice=guarantees is not None)
@@ -428,6 +429,8 @@ class _Check:
 
     def never(self, followed: Followed) -> None:
         """Record the copies of a class that ``never`` forbids."""
+        if followed.dead_ends and self._cross_check is not None:
+            self._cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FORBIDDEN_DELIVERY])
         if self._requirement.readers:
             self._never_read(followed)
         if self._never:
@@ -450,7 +453,9 @@ class _Check:
                     self._verdict.forbidden.append(trip._replace(reader=reader))
             elif not arrivals.search.growth:
                 claims.append(
-                    ArrivalClaim(self._distinct(followed, bit_set(arrivals.senders), [spots]), (spots,), arrives=False)
+                    ArrivalClaim(
+                        self._share.publishers(followed, bit_set(arrivals.senders), [spots]), (spots,), arrives=False
+                    )
                 )
         self._confirm(followed, claims)
 
@@ -504,13 +509,14 @@ class _Check:
         entered = dict.fromkeys((relay.arcs[step.arc].head, step.topic) for outgoing in steps for step in outgoing)
         spots = [spot for spot in entered if owners[spot[0]] in self._never]
         if not spots:
-            return  # The link filters alone keep the class away.
+            self._share.confirm_filters(followed)  # The link filters alone keep the class away.
+            return
         inside = 0
         for broker, _ in spots:
             inside |= origins & self._exempt(owners[broker])
         if origins != inside:
-            yield ArrivalClaim(self._distinct(followed, origins ^ inside, [spots]), (spots,), arrives=False)
-        for origin in self._distinct(followed, inside, [spots]):
+            yield ArrivalClaim(self._share.publishers(followed, origins ^ inside, [spots]), (spots,), arrives=False)
+        for origin in self._share.publishers(followed, inside, [spots]):
             if followed.found.steps[origin, Rewritten()]:
                 others = [spot for spot in spots if not self._exempt(owners[spot[0]]) >> origin & 1]
                 yield ArrivalClaim((origin,), (others,), arrives=False)
@@ -519,10 +525,6 @@ class _Check:
         topic_class = followed.found
         name = topic_class.called(path[-1].topic) if path else topic_class.example
         return Trip(self._requirement, source, broker, topic=topic_class.example, name=name, path=path)
-
-    def _distinct(self, followed: Followed, origins: int, targets: Sequence[Sequence[Spot]]) -> tuple[int, ...]:
-        """Return the publishers that the solver must check. One edge broker stands for all that are alike."""
-        return tuple(self._leaves.distinct(followed.found, origins, (spot for spots in targets for spot in spots)))
 
     def _confirm(
         self, followed: Followed, claims: Sequence[ArrivalClaim], hops: int | None = None, *, every_choice: bool = False

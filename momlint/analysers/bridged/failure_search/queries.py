@@ -44,10 +44,12 @@ class SuspectCriteria(NamedTuple):
     known: Faults | None = None
     #: The units that need not fail.
     spared: frozenset[FailureUnit] = frozenset()
+    #: Whether the leaves need not fail either.
+    spares_leaves: bool = True
 
     def is_spared(self, outcomes: Outcomes, unit: FailureUnit) -> bool:
         """Return whether a unit need not fail. A leaf that nothing takes over only exempts its own clients."""
-        if self.delivered is not None or unit.kind != "broker":
+        if self.delivered is not None or unit.kind != "broker" or not self.spares_leaves:
             return unit in self.spared
         leaves, relay = outcomes.pruner.leaves, outcomes.relay
         return all(

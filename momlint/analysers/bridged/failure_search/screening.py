@@ -33,6 +33,7 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.solving.session import Every, No, SolverSession, Some
 from momlint.base.clock import with_timer_paused
+from momlint.findings.verdict import Property, Trusted
 
 #: From this many requirements with one outline, the solver is asked about only one of them.
 MANY_ALIKE = 8
@@ -118,6 +119,7 @@ class Screening:
                 risks.requirements.update(group)
             elif first not in risks.overdue:
                 self._outcomes.applied["safe outlines"] += 1
+                self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
         return risks
 
     def tasks(self, parts: int) -> list[ScreeningTask]:

@@ -173,7 +173,7 @@ class Goals:
         """Add the loss of a message that a declared subscription gets in normal operation. Raises `TooLarge`."""
         model, union = self._model, self._union
         subscriptions = [
-            (union.as_called(union.wanted[number], server)._replace(broker=server), condition, sources)
+            (union.as_called(union.wanted[number], server)._replace(broker=server), condition, number)
             for number, sources in delivered.items()
             for server, condition in model.servers(union.wanted[number].broker, "subscribers").items()
             if sources
@@ -182,11 +182,12 @@ class Goals:
         classes = Classes(relay, BoundedScope(relay))
         served = {sources: bit_set(model.served(members_of(sources))) for sources in set(delivered.values())}
         publishers: dict[tuple[Pattern, str], dict[int, list[Condition]]] = defaultdict(lambda: defaultdict(list))
+        declared_at: dict[Pattern, int] = defaultdict(int)
         for need in relay.published:
             for server, condition in model.servers(need.broker, "publishers").items():
                 if (pattern := relay.as_called(need, server).pattern) is not None:
                     publishers[pattern, relay.topology.brokers[server].prefix][server].append(condition)
-        goal = ViolationGoal("MOM502", "")
+                    declared_at[pattern] |= 1 << need.broker
         for (pattern, _), reasons in publishers.items():
             starts = {(broker, _UNCHANGED): model.conditions.some(conditions) for broker, conditions in reasons.items()}
             origins = [*reasons]
@@ -195,13 +196,20 @@ class Goals:
                 places: dict[int, list[Place]] = defaultdict(list)
                 for place in unrolled.nodes:
                     places[place[0]].append(place)
-                targets = []
-                for need, condition, sources in subscriptions:
-                    if classes.share(topic_class, _UNCHANGED, relay.as_called(need, origins[0]).pattern) is not False:
-                        meeting = (place for place in places[need.broker] if classes.meets(topic_class, place[1], need))
-                        ignored = ~served[sources] | 1 << need.broker
-                        targets.append(_Target(condition, _nodes(unrolled, meeting), ignored))
-                delivery = DeliveryQuery(unrolled.graph, self._routes(goal, unrolled, targets))
+                is_exact = not (unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
+                targets: dict[ViolationGoal, list[_Target]] = defaultdict(list)
+                for need, condition, number in subscriptions:
+                    if classes.share(topic_class, _UNCHANGED, relay.as_called(need, origins[0]).pattern) is False:
+                        continue
+                    # The subscription is owed the class if it has the same filter, and every publisher delivers.
+                    delivering = delivered[number] | 1 << union.wanted[number].broker
+                    is_owed = need.pattern is pattern and not (need.local or declared_at[pattern] & ~delivering)
+                    meeting = (place for place in places[need.broker] if classes.meets(topic_class, place[1], need))
+                    ignored = ~served[delivered[number]] | 1 << need.broker
+                    goal = ViolationGoal("MOM502", "", is_exact=is_exact and is_owed)
+                    targets[goal].append(_Target(condition, _nodes(unrolled, meeting), ignored))
+                lost = tuple(routes for goal in targets for routes in self._routes(goal, unrolled, targets[goal]))
+                delivery = DeliveryQuery(unrolled.graph, lost)
                 self.deliveries.append(self._with_detours(delivery, unrolled))
 
     def _unrolled(self, topic_class: TopicClass, starts: Mapping[Place, Condition]) -> Unrolled:

@@ -3,6 +3,8 @@
 A solver first screens the requirements (see `screening`), and then decides all failures in one query about those at
 risk. It names the first failure that may give a new result, the graph engine replays that failure, and the query is
 narrowed to what is still unknown. If there is no query, every failure is a suspect.
+
+If the failures are few, the graph engine searches them all, and `Suspects.are_ruled_out` asks for a second opinion.
 """
 
 from __future__ import annotations
@@ -10,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
+from itertools import islice
 
 from momlint.analysers.bridged.failure_search.queries import (
     Faults,
@@ -31,8 +34,13 @@ from momlint.analysers.solving.session import Every, Formula, No, Some
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 
-#: By default, both engines check each failure if there are at most this many.
+#: By default, the graph engine searches each failure if there are at most this many.
 FEW_FAILURES = 12
+
+
+def are_few(outcomes: Outcomes) -> bool:
+    """Return whether the graph engine searches all tolerated failures before the solver does."""
+    return outcomes.engine == "auto" and tolerance_of(outcomes.relay).failures <= FEW_FAILURES
 
 
 class Suspects:
@@ -44,6 +52,8 @@ class Suspects:
 
     def __init__(self, outcomes: Outcomes, question: SuspectCriteria, spread: ScreeningSpread | None = None) -> None:
         self.open_keys: set[str] | None = None
+        #: Whether the solver has ruled out all the failures that were not suspects.
+        self.is_complete = False
         #: Whether the latest suspect may have a new loop or duplicate.
         self.may_have_faults = True
         self._outcomes = outcomes
@@ -68,10 +78,11 @@ class Suspects:
     def __iter__(self) -> Iterator[Scenario]:
         """Yield the suspects. If the solver gives up, all the remaining failures follow."""
         try:
-            self._query = self._open()
+            self._query = None if are_few(self._outcomes) else self._open()
             if self._query is not None:
                 yield from self._witnesses(self._query)
                 self._outcomes.cross_check.solver_alone(phrase("failures-ruled-out"))
+                self.is_complete = True
                 return
         except (TooLarge, GaveUp):
             self._outcomes.applied["abandoned tolerance queries"] += 1
@@ -81,6 +92,21 @@ class Suspects:
             # Skip the failures that the solver has already covered.
             next(scenario for scenario in remaining if scenario.failed == self._yielded[-1].failed)
         yield from remaining
+
+    def are_ruled_out(self) -> bool:
+        """Return whether the solver confirms that no failure is a suspect, after the graph engine has found none.
+
+        Raises `ReplayError` if the solver finds a violation in an exact graph.
+        """
+        try:
+            self._query = self._open()
+            if self._query is None:
+                return False
+            for scenario in islice(self._witnesses(self._query), FEW_FAILURES + 1):
+                self.confirm(scenario, Violations(), undecided=())
+        except (TooLarge, GaveUp):
+            return False
+        return not self._yielded
 
     def _witnesses(self, query: ToleranceQuery) -> Iterator[Scenario]:
         """Yield the failures that the solver selects. Raises `GaveUp`."""
@@ -119,7 +145,8 @@ class Suspects:
             is_decided = goal.key not in undecided and goal.key not in overdue
             if goal.is_exact and is_decided and not goal.is_among(violations):
                 failure = f"{scenario.words} {scenario.verb}"
-                raise ReplayError(f"the graph and SMT engines disagree about `{goal.key}` when {failure}")
+                subject = f"`{goal.key}`" if goal.key else "a subscription"
+                raise ReplayError(f"the graph and SMT engines disagree about {subject} when {failure}")
 
     def is_shown(self, goal: ViolationGoal, violations: Violations) -> bool:
         """Return whether the latest suspect, which has some `violations`, reaches a goal in any solver model."""
@@ -161,8 +188,6 @@ class Suspects:
         """Return the query about the subjects at risk, or None without a solver. Raises `TooLarge` or `GaveUp`."""
         outcomes, relay, question = self._outcomes, self._outcomes.relay, self._question
         if outcomes.engine not in ("auto", "smt") or relay.has_choices or not FailureModel.covers(relay):
-            return None
-        if outcomes.engine == "auto" and tolerance_of(relay).failures <= FEW_FAILURES:
             return None
         overdue = outcomes.limits.overdue
         requirements = [entry for entry in question.requirements if entry.topic.name not in overdue]

@@ -24,6 +24,7 @@ from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.bridged.propagation.reduction import Reduction
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Repair
+from momlint.findings.verdict import Trusted
 
 #: The search of single moves ends once the topologies that it has searched have this many filters in total.
 _MAX_FILTERS = 100_000
@@ -113,7 +114,10 @@ class Failovers:
         ]
         is_sampled = len(self._pruner.leaves) > _FEW_LEAVES
         traffic = TrafficEnds(outcomes.origins, brokers, (lambda: (sample, sample)) if is_sampled else None)
-        for way in outcomes.ways.covering([traffic]):
+        ways = outcomes.ways.covering([traffic])
+        if not outcomes.ways.are_all(ways):
+            outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK)
+        for way in ways:
             scenario = Scenario(self._relay, (), way=way)
             if outcomes.reduction is None or self._has_suspects(scenario):
                 after = self._search(scenario.relay)

@@ -21,7 +21,7 @@ from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_goals import ViolationGoal, Violations, violations_of
-from momlint.analysers.bridged.failure_search.suspects import Suspects
+from momlint.analysers.bridged.failure_search.suspects import Suspects, are_few
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import FaultPreview, ScenarioPreview, counting_apart
 from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
@@ -44,6 +44,7 @@ from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft
+from momlint.findings.verdict import Property, Trusted
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.tolerated import describe_cases
 
@@ -229,7 +230,24 @@ class Failures:
             self._search(suspects, spread)
         finally:
             self.open_keys = suspects.open_keys
+        if not (suspects.is_complete or (are_few(self._outcomes) and self._solver_agrees())):
+            self._outcomes.cross_check.relies_on(Trusted.SELECTED_FAILURES, [Property.FAULT_TOLERANCE])
         return True
+
+    def _solver_agrees(self) -> bool:
+        """Return whether the solver finds no failure that the search has missed. Raises `ReplayError`."""
+        survival = self._survival
+        # After a lost message, the search of a large topology leaves the other requirements undecided.
+        if survival.undecided or (survival.prunes and any(draft.code == "MOM502" for draft in self.drafts)):
+            return False
+        holding = []
+        for requirement in survival.requirements:
+            has_unknown_rights = any(reader.hop.readable is None for reader in requirement.readers)
+            if not (requirement.topic.name in survival.ledger.violated or has_unknown_rights):
+                holding.append(requirement)
+        known = Faults(*self._failovers.reported)
+        question = SuspectCriteria(holding, survival.normal, known=known, spares_leaves=False)
+        return Suspects(self._outcomes, question).are_ruled_out()
 
     def _search(self, suspects: Suspects, spread: ColourSpread | None) -> None:
         """Check the suspects in order, and then record the violations that the findings do not name."""

@@ -15,7 +15,7 @@ from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_failures import FailureModel
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs
-from momlint.analysers.bridged.failure_search.suspects import Suspects
+from momlint.analysers.bridged.failure_search.suspects import Suspects, are_few
 from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches, loss_of
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
@@ -27,12 +27,14 @@ from momlint.analysers.bridged.model.scenarios import (
     may_fail,
     movable_brokers,
     split_nodes,
+    tolerance_of,
 )
 from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage, bit_set, members_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Classes, Rewritten
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Witness
+from momlint.findings.verdict import Property
 from momlint.model.topology.resolved import Tolerate
 
 #: The maximum number of failure scenarios to enumerate.
@@ -80,17 +82,25 @@ def cuts(outcomes: Outcomes, spread: ScreeningSpread | None = None) -> Iterator[
                 yield _draft("MOM502", scenario, lost)
             else:
                 yield _draft("MOM501", scenario, lost)
-    # Of the combinations that lose a delivery only when combined, report the smallest.
-    if all(case.size < 2 for case in cases):
-        return
-    suspects = Suspects(outcomes, SuspectCriteria(delivered=losses.delivered, spared=frozenset(broken)), spread)
-    combinations = (scenario for scenario in suspects if scenario.size > 1 and broken.isdisjoint(scenario.failed))
-    for tried, scenario in enumerate(combinations):
-        if tried == MAX_FAILURES:
-            raise TooLarge
-        if (lost := losses.of(scenario)) is not None:
-            yield _draft("MOM502", scenario, lost)
+    question = SuspectCriteria(delivered=losses.delivered, spared=frozenset(broken))
+    has_combinations = any(case.size > 1 for case in cases)
+    if has_combinations:
+        # Of the combinations that lose a delivery only when combined, report the smallest.
+        suspects = Suspects(outcomes, question, spread)
+        combinations = (scenario for scenario in suspects if scenario.size > 1 and broken.isdisjoint(scenario.failed))
+        for tried, scenario in enumerate(combinations):
+            if tried == MAX_FAILURES:
+                raise TooLarge
+            if (lost := losses.of(scenario)) is not None:
+                yield _draft("MOM502", scenario, lost)
+                return
+        if suspects.is_complete:
             return
+    if tolerance_of(relay).failures:
+        # The shortcuts of a large topology decide thousands of single failures far faster than the solver.
+        is_affordable = are_few(outcomes) or (outcomes.reduction is None and not has_combinations)
+        if not (is_affordable and Suspects(outcomes, question).are_ruled_out()):
+            outcomes.cross_check.graph_alone(Property.FAULT_TOLERANCE)
 
 
 def interrupted_deliveries(outcomes: Outcomes, left: Outcomes, scenario: Scenario) -> list[tuple[int, int]]:

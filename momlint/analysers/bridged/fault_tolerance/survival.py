@@ -42,10 +42,12 @@ from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated, na
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
+from momlint.analysers.bridged.solver.cross_check import OF_REQUIREMENTS
 from momlint.analysers.cut_scenarios import cut_colour
 from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance
 from momlint.analysers.ledger import Ledger
 from momlint.findings import Affected, Draft, Place
+from momlint.findings.verdict import Trusted
 from momlint.model.topology.resolved_clients import ClientEnd
 
 Key = TypeVar("Key")
@@ -94,9 +96,11 @@ class Survival:
         cross_check, limits = self._outcomes.cross_check, self._outcomes.limits
         groups = self._outcomes.outlines.groups(self.requirements, intact) if self.prunes else []
         groups = [group for group in groups if len(group) > 1]
-        copies = self._holding_copies(groups)
+        represented = self._represented(groups)
+        if self.prunes:
+            cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
         for number, requirement in enumerate(self.requirements):
-            if copies.get(requirement.topic.name) == 0:
+            if requirement.topic.name in represented:
                 routes += requirement.routes
                 continue
             clients = len(requirement.publishers) + len(requirement.subscribers)
@@ -116,7 +120,6 @@ class Survival:
             requirements=remaining,
             undecided=self.undecided,
             into=into,
-            copies=copies,
             limits=limits,
         )
         self._extend_overdue(groups)
@@ -125,21 +128,17 @@ class Survival:
         self._record(verdict, "MOM803")
         return verdict
 
-    def _holding_copies(self, groups: Sequence[Sequence[Requirement]]) -> dict[str, int]:
-        """Find the groups of alike requirements that hold. Map the first of each to its size, and the rest to 0."""
+    def _represented(self, groups: Sequence[Sequence[Requirement]]) -> set[str]:
+        """Return the keys of the requirements that hold because the first of their group does."""
         if not groups:
-            return {}
+            return set()
         failing: list[str] = []
         firsts = [group[0] for group in groups]
         limits = self._outcomes.limits
         failing += check_requirements(self._relay, requirements=firsts, undecided=failing, limits=limits).violated
         self._extend_overdue(groups)
-        copies = {}
-        for group in groups:
-            if group[0].topic.name not in failing:
-                copies.update({requirement.topic.name: 0 for requirement in group})
-                copies[group[0].topic.name] = len(group)
-        return copies
+        holding = (group for group in groups if group[0].topic.name not in failing)
+        return {requirement.topic.name for group in holding for requirement in group[1:]}
 
     def _extend_overdue(self, groups: Iterable[Sequence[Requirement]]) -> None:
         """Make each group of alike requirements overdue if its first is."""
@@ -352,6 +351,8 @@ class Survival:
         except TooLarge:
             self.undecided += sorted(keys.difference(self.undecided))
             return first
+        if not ways.are_all(others):
+            self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
         lost = {key for key, _ in first.undelivered}
         verdicts = [(way, self._check(replace(scenario, way=way), requirements, connected, lost)) for way in others]
         self.undecided[:] = dict.fromkeys(self.undecided)
@@ -366,7 +367,7 @@ class Survival:
     ) -> DeliveryVerdict:
         """Return the new violations of a scenario under its own picks. The keys in `unsampled` are checked in full."""
 
-        def check(relay: Relay, requirements: Sequence[Requirement], copies: Mapping[str, int] = {}) -> DeliveryVerdict:
+        def check(relay: Relay, requirements: Sequence[Requirement]) -> DeliveryVerdict:
             cross_check, moved = self._outcomes.cross_check, scenario.moved
             verdict = check_requirements(
                 relay,
@@ -375,7 +376,7 @@ class Survival:
                 connected=connected,
                 requirements=requirements,
                 undecided=self.undecided,
-                copies=copies,
+                with_filters=not self.prunes,
                 limits=self._outcomes.limits,
             )
             return _without(verdict, self.normal)
@@ -387,9 +388,8 @@ class Survival:
             overdue = self._outcomes.limits.overdue
             near = (entry for entry in self._sampler.near(affected) if entry.topic.name not in overdue)
             groups = {group[0].topic.name: group for group in self._outcomes.outlines.groups(near, scenario, connected)}
-            copies = {key: len(group) for key, group in groups.items()}
-            self._outcomes.applied["equal outlines"] += sum(copies.values()) - len(copies)
-            samples = [check(*batch, copies) for batch in self._sampler.batches(scenario, groups, affected)]
+            self._outcomes.applied["equal outlines"] += sum(len(group) - 1 for group in groups.values())
+            samples = [check(*batch) for batch in self._sampler.batches(scenario, groups, affected)]
             self._extend_overdue(groups.values())
             violated = set(unsampled)
             for key in set().union(*(sample.violated for sample in samples)):

@@ -29,6 +29,7 @@ from momlint.analysers.bridged.search.graph import Guards, compute_outcome
 from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base.phrasing import joined, phrase
+from momlint.findings.verdict import Trusted
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import EngineChoice
@@ -140,6 +141,7 @@ class Outcomes:
         if self.size <= REDUCE_FROM:
             self.compute()
             return
+        self.cross_check.relies_on(Trusted.REDUCED_NETWORK)
         self.reduction = Reduction(self.relay, self.cross_check, self.applied)
         self._collect(self._search(self.relay, self._engines, self.reduction.regions()))
 

@@ -7,7 +7,7 @@ it or that have a local subscriber. A set of publishers is an integer with one b
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import NamedTuple, TypeAlias
@@ -41,6 +41,8 @@ class Followed(NamedTuple):
     accepted: dict[int, list[Spot]]
     #: The spots that each client in ``never`` may read.
     readable: dict[ClientEnd, list[Spot]]
+    #: The arcs that the class may omit, because their receivers have no use for it.
+    dead_ends: Collection[int] = ()
 
 
 def with_demand(relay: Relay, requirements: Sequence[Requirement]) -> Relay:
@@ -124,7 +126,7 @@ class Follower:
             silent = everyone ^ bit_set(sending) if len(sending) < len(publishers) else 0
             for arrivals in self._arrivals(topic_class, sending):
                 shared = everyone if len(arrivals.senders) == len(sending) else bit_set(arrivals.senders) | silent
-                yield Followed(topic_class, shared, arrivals, accepted, readable)
+                yield Followed(topic_class, shared, arrivals, accepted, readable, self._classes.scope.shortened)
                 silent = 0
 
     def _readable(self, topic_class: TopicClass, readers: dict[int, list[ClientEnd]]) -> dict[ClientEnd, list[Spot]]:

@@ -7,6 +7,7 @@ is a broker together with the topic name there.
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -18,6 +19,7 @@ from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicCla
 from momlint.analysers.bridged.search.graph import ClassOutcome
 from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.solver import smt
+from momlint.analysers.bridged.solver.smt_filters import Border, FilterQuery, filter_query
 from momlint.analysers.bridged.solver.smt_flow import (
     Claims,
     HopGraph,
@@ -46,7 +48,7 @@ from momlint.analysers.solving.session import SolverSession, Some
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
-from momlint.findings.verdict import Credit, Property, SolverCheck, add_credit, add_credits
+from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted, add_credit, add_credits
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.solver.smt_specs import SpecQuery
@@ -68,6 +70,9 @@ _UNCHANGED = Rewritten()
 #: The credit for a query that only the graph engine answered, and for one that the solver confirmed.
 BY_GRAPH, _BY_BOTH = Credit(("graph",)), Credit(("graph", "smt"), SolverCheck.SEARCH)
 _NO_FAULTS = (Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM)
+#: The properties that depend on the reductions of requirements, and on those of any search.
+OF_REQUIREMENTS = (Property.DELIVERY, Property.FORBIDDEN_DELIVERY, Property.BUDGETS, Property.FAULT_TOLERANCE)
+_OF_MESSAGES = (*_NO_FAULTS, *OF_REQUIREMENTS)
 
 
 class Engines(NamedTuple):
@@ -104,7 +109,11 @@ class OutageClaim(NamedTuple):
 class Queries:
     """The numbers of queries that were asked and confirmed. `undecided` holds (subject, reason) pairs.
 
-    `left_out` holds the subjects of the queries that the solver was asked for and did not confirm.
+    `left_out` holds the subjects of the queries that the solver was asked for and did not confirm. `trusted` pairs
+    a property with work that the solver took as given. A query that a reduction makes needless does not count.
+
+    The solver answers equal queries once, so the queries with one `_fingerprint` count as one. `alike` says for each
+    fingerprint whether all its queries were confirmed.
     """
 
     asked: int = 0
@@ -112,13 +121,28 @@ class Queries:
     undecided: list[tuple[str, str]] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)
     credits: dict[Property, Credit] = field(default_factory=dict)
+    trusted: set[tuple[Property, Trusted]] = field(default_factory=set)
+    alike: dict[int, bool] = field(default_factory=dict)
+
+    def count(self, fingerprint: int | None, *, is_confirmed: bool) -> None:
+        """Count a query, unless one with its fingerprint has been counted."""
+        if fingerprint is None or fingerprint not in self.alike:
+            self.asked += 1
+            self.confirmed += is_confirmed
+        elif self.alike[fingerprint] and not is_confirmed:
+            self.confirmed -= 1
+        if fingerprint is not None:
+            self.alike[fingerprint] = is_confirmed and self.alike.get(fingerprint, True)
 
     def add(self, other: Queries) -> None:
         """Add the queries of another part of the analysis."""
-        self.asked += other.asked
-        self.confirmed += other.confirmed
+        self.asked += other.asked - len(other.alike)
+        self.confirmed += other.confirmed - sum(other.alike.values())
+        for fingerprint, is_confirmed in other.alike.items():
+            self.count(fingerprint, is_confirmed=is_confirmed)
         self.undecided += other.undecided
         self.left_out += other.left_out
+        self.trusted |= other.trusted
         add_credits(self.credits, other.credits)
 
 
@@ -131,8 +155,6 @@ class CrossCheck:
 
     def __init__(self, engines: Engines, queries: Queries) -> None:
         self.queries = queries
-        #: The number of equal queries that each query stands for.
-        self._copies = 1
         self._engines = engines
         # The cached answers of the solver, with one dictionary for each kind of query.
         self._answers: dict[tuple[HopGraph, bool], list[int] | None] = {}
@@ -141,6 +163,7 @@ class CrossCheck:
         self._outages: dict[tuple[OutageQuery, tuple[bool, ...]], bool] = {}
         self._holding: dict[tuple[SpecQuery, bool], bool] = {}
         self._orders: dict[tuple[OrderQuery, tuple[OrderClaim, ...]], bool] = {}
+        self._filtered: dict[FilterQuery, bool] = {}
         self._outage_nodes = self._spec_size = 0
         self._enumerated: set[tuple[HopGraph, tuple[int, ...]]] = set()
 
@@ -157,6 +180,7 @@ class CrossCheck:
             phrase("from-broker", subject=subject, name=relay.names[found.origin]),
             lambda: self._agrees(relay, found, claim, topic),
             (*_NO_FAULTS, Property.DELIVERY),
+            _fingerprint(relay, found, [(found.origin, topic)], "outcome"),
         )
 
     def deliveries(
@@ -184,7 +208,10 @@ class CrossCheck:
                 self._delivering[flow, numbered] = self._open(flow.delivery_script(numbered)).find() is None
             return self._delivering[flow, numbered]
 
-        self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees, [Property.DELIVERY])
+        fingerprint = _fingerprint(relay, found, [(origin, _UNCHANGED) for origin in origins], "deliveries")
+        self._ask(
+            phrase("on-topic", example=relay.language.text(found.example)), agrees, [Property.DELIVERY], fingerprint
+        )
 
     def requirement(
         self,
@@ -233,7 +260,21 @@ class CrossCheck:
             properties.append(Property.FORBIDDEN_DELIVERY)
         if hops is not None:
             properties.append(Property.BUDGETS)
-        self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees, properties)
+        starts = [(origin, _UNCHANGED) for claim in claims for origin in claim.origins]
+        stated = hops, every_choice, [(len(claim.targets), claim.arrives) for claim in claims]
+        subject = phrase("on-topic", example=relay.language.text(found.example))
+        self._ask(subject, agrees, properties, _fingerprint(relay, found, starts, stated))
+
+    def filters(self, relay: Relay, found: TopicClass, borders: Sequence[Border]) -> None:
+        """Confirm that no topic of a class crosses one of its borders."""
+
+        def agrees() -> bool:
+            query = filter_query(relay, found, borders)
+            if query not in self._filtered:
+                self._filtered[query] = self._open(query.script()).find() is None
+            return self._filtered[query]
+
+        self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees, [Property.FORBIDDEN_DELIVERY])
 
     def outages(
         self,
@@ -301,14 +342,13 @@ class CrossCheck:
         subject = phrase("from-broker", subject=f"{subject} ", name=relay.names[found.origin])
         self._ask(subject, agrees, [Property.SPECIFICATIONS])
 
-    @contextmanager
-    def standing_for(self, copies: int) -> Iterator[None]:
-        """Count each query in the block as `copies` queries, which differ only in their names."""
-        self._copies = copies
-        try:
-            yield
-        finally:
-            self._copies = 1
+    def relies_on(self, work: Trusted, properties: Iterable[Property] = _OF_MESSAGES) -> None:
+        """Record that the solver takes some of the graph engine's work on some properties as given."""
+        self.queries.trusted.update((name, work) for name in properties)
+
+    def graph_alone(self, name: Property) -> None:
+        """Record that the graph engine has decided a part of a property without a query."""
+        add_credit(self.queries.credits, [name], BY_GRAPH)
 
     @contextmanager
     def counting_apart(self) -> Iterator[Queries]:
@@ -337,17 +377,19 @@ class CrossCheck:
         self.queries.left_out.append(subject)
 
     def _ask(
-        self, subject: str, agrees: Callable[[], bool], properties: Sequence[Property] = (Property.FAULT_TOLERANCE,)
+        self,
+        subject: str,
+        agrees: Callable[[], bool],
+        properties: Sequence[Property] = (Property.FAULT_TOLERANCE,),
+        fingerprint: int | None = None,
     ) -> None:
         """Count a query of some properties, and run `agrees` if the solver is enabled. `subject` describes it."""
-        self.queries.asked += self._copies
         credit = BY_GRAPH
         try:
             if self._engines.engine not in ("auto", "smt"):
                 return
             if not agrees():
                 raise ReplayError(f"the graph and SMT engines disagree about messages {subject}")
-            self.queries.confirmed += self._copies
             credit = _BY_BOTH
         except _NotEncoded:
             self.queries.left_out.append(phrase("orders-of-arrival"))
@@ -356,6 +398,7 @@ class CrossCheck:
             if self._engines.engine == "smt":
                 self.queries.undecided.append((phrase("where-delivered", subject=subject), str(reason)))
         finally:
+            self.queries.count(fingerprint, is_confirmed=credit is _BY_BOTH)
             add_credit(self.queries.credits, properties, credit)
 
     def _agrees(self, relay: Relay, topic_class: TopicClass, claim: ClassOutcome, topic: Rewritten) -> bool:
@@ -433,6 +476,24 @@ class CrossCheck:
             rlimit = smt.RLIMIT
         deadline = None if timeout is None else cpu_seconds() + timeout
         return open_session(self._engines.solver, script, SolverLimits(rlimit, deadline, timeout), most_true=most_true)
+
+
+def _fingerprint(relay: Relay, topic_class: TopicClass, starts: Iterable[Place], question: object) -> int:
+    """Return a number that is equal, in every process, for queries that differ only in brokers and topic names.
+
+    It serves only to count queries. The solver still answers each query whose script is new.
+    """
+    places = [*dict.fromkeys(starts)]
+    numbers = {place: number for number, place in enumerate(places)}
+    edges = []
+    for number, place in enumerate(places):
+        for step in topic_class.steps.get(place, ()):
+            target = relay.arcs[step.arc].head, step.topic
+            if target not in numbers:
+                numbers[target] = len(places)
+                places.append(target)
+            edges += [number, numbers[target]]
+    return zlib.crc32(repr((question, edges)).encode())
 
 
 def _unroll_claims(

@@ -10,13 +10,14 @@ from __future__ import annotations
 import time
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import islice
 from typing import Protocol
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
+from momlint.analysers.bridged.fault_tolerance.previews import counting_apart
 from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -55,7 +56,7 @@ class StalledRouteSearch(Survival):
 
     def __init__(self, outcomes: Outcomes) -> None:
         super().__init__(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.relay), ())
-        self.queries, self.timeout = outcomes.queries, outcomes.timeout
+        self.outcomes, self.timeout = outcomes, outcomes.timeout
 
     def lost(self, scenario: Scenario, stopped: Sequence[Stopper], keys: Collection[str] | None = None) -> set[str]:
         """Return the keys of the requirements that lose a route to the `stopped` stores.
@@ -129,6 +130,7 @@ class StoreTrialResult:
     is_clean: bool = False
     asked: int = 0
     confirmed: int = 0
+    alike: dict[int, bool] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,15 +142,14 @@ class Previews:
 
     def run(self, number: int, seconds: float) -> StoreTrialResult:
         """Check one trial within `seconds`."""
-        trial, queries = self.trials[number], self.routes.queries
-        asked, confirmed = queries.asked, queries.confirmed
-        remarks = len(queries.undecided), len(queries.left_out)
+        trial = self.trials[number]
         try:
-            lost = limited(seconds, partial(self.routes.lost, trial.scenario, trial.stopped))
+            with counting_apart(self.routes.outcomes) as queries:
+                lost = limited(seconds, partial(self.routes.lost, trial.scenario, trial.stopped))
         except (TooLarge, ReplayError):
             return StoreTrialResult()  # The caller gets the same error, and reports it.
-        is_clean = lost == set() and remarks == (len(queries.undecided), len(queries.left_out))
-        return StoreTrialResult(is_clean, queries.asked - asked, queries.confirmed - confirmed)
+        is_clean = lost == set() and not (queries.undecided or queries.left_out)
+        return StoreTrialResult(is_clean, queries.asked, queries.confirmed, queries.alike)
 
 
 class TrialSpread(Protocol):
@@ -188,7 +189,7 @@ class Detours:
                     results = with_timer_paused(partial(spread.trials, Previews(self._routes, batch[number:]), seconds))
                     previews = dict(enumerate(results or (), number))
                 if (preview := previews.get(number)) is not None and preview.is_clean:
-                    self._routes.queries.add(Queries(preview.asked, preview.confirmed))
+                    self._routes.outcomes.queries.add(Queries(preview.asked, preview.confirmed, alike=preview.alike))
                 else:
                     self._check(trial)
 

@@ -1,0 +1,77 @@
+"""Chooses what the solver sees of the requirements in a fleet, and records what it leaves out."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.search.arrivals import Leaves, members_of
+from momlint.analysers.bridged.search.following import Followed
+from momlint.analysers.bridged.search.graph import Copy
+from momlint.analysers.bridged.search.states import Spot
+from momlint.analysers.bridged.solver.cross_check import OF_REQUIREMENTS, CrossCheck
+from momlint.analysers.bridged.solver.smt_filters import Border, is_covered
+from momlint.findings.verdict import Property, Trusted
+
+#: The solver follows this many publishers, even if they are alike.
+FEW_PUBLISHERS = 32
+#: The solver checks the filters of this many arcs in total, and of more for each arc of the topology.
+_MAX_BORDER, _MAX_BORDER_PER_ARC = 10_000, 3
+
+
+class SolverShare:
+    """The solver's part in checking the requirements of one topology. It reads filters only `with_filters`."""
+
+    def __init__(self, relay: Relay, cross_check: CrossCheck | None, *, with_filters: bool = True) -> None:
+        self._relay, self._cross_check, self._leaves = relay, cross_check, Leaves(relay)
+        self._with_filters = with_filters
+        self._arcs_left = _MAX_BORDER + _MAX_BORDER_PER_ARC * len(relay.arcs)
+
+    def publishers(self, followed: Followed, origins: int, targets: Sequence[Sequence[Spot]]) -> tuple[int, ...]:
+        """Return the publishers that the solver must check. Among many, two leaves stand for all that are alike."""
+        if self._cross_check is None or origins.bit_count() <= FEW_PUBLISHERS:
+            return tuple(members_of(origins))
+        distinct = tuple(self._leaves.distinct(followed.found, origins, (spot for spots in targets for spot in spots)))
+        if len(distinct) < origins.bit_count():
+            self._cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
+        return distinct
+
+    def confirm_filters(self, followed: Followed) -> None:
+        """Confirm that link filters keep a class from the brokers that it does not reach. Raises `ReplayError`."""
+        cross_check, relay = self._cross_check, self._relay
+        if cross_check is None or not self._with_filters:
+            return
+        borders = self._borders(followed)
+        if borders is None or not is_covered(relay, followed.found, borders):
+            cross_check.graph_alone(Property.FORBIDDEN_DELIVERY)
+        elif borders:
+            cross_check.filters(relay, followed.found, borders)
+
+    def _borders(self, followed: Followed) -> list[Border] | None:
+        """Return the arcs from which only their filters keep a class, or None if there are too many."""
+        relay = self._relay
+        if self._arcs_left < 0:
+            return None
+        hop_counts: dict[Spot, set[int]] = defaultdict(set)
+        # The search omits the publishers that do not forward the class.
+        for copy in (*map(Copy.published_at, members_of(followed.publishers)), *followed.arrivals.search.copies):
+            hop_counts[copy.spot].add(copy.hops)
+        # A hub may have the class under another name for each leaf. Those names share one border.
+        borders: dict[Hashable, Border] = {}
+        for (broker, name), counts in hop_counts.items():
+            crossed = frozenset(step.arc for step in followed.found.steps.get((broker, name), ()))
+            key = broker, name.cut, len(name.add), crossed, frozenset(counts)
+            if key not in borders:
+                self._arcs_left -= len(relay.outs[broker])
+                if self._arcs_left < 0:
+                    return None
+                others = (arc for arc in relay.outs[broker] if arc not in crossed and arc not in followed.dead_ends)
+                borders[key] = Border([arc for arc in others if self._is_in_range(arc, counts)], [])
+            borders[key].names.append(name)
+        return [border for border in borders.values() if border.arcs]
+
+    def _is_in_range(self, number: int, hop_counts: set[int]) -> bool:
+        """Return whether the hop limit of an arc admits a copy with one of some hop counts."""
+        arc = self._relay.arcs[number]
+        return arc.max_hops is None or any(self._relay.counted(arc, hops) < arc.max_hops for hops in hop_counts)
