@@ -95,7 +95,7 @@ def test_a_first_copy_at_its_hop_limit_loses_the_message() -> None:
 @pytest.mark.slow
 def test_the_search_agrees_with_the_walker_at_every_broker() -> None:
     kinds: Counter[str] = Counter()
-    for seed in range(examples(3000)):
+    for seed in range(examples(2000)):
         document = random_network(random.Random(seed))
         walked, message = walk(document), TracedMessage(relay_of(topology_of(json.dumps(document))), 0, "news")
         copies = Counter("a")

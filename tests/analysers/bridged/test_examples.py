@@ -426,7 +426,7 @@ links: [{{from: a, to: b, topics: [{filters}]}}]
     outcomes = Outcomes(relay_of(loaded.topology), "smt")
     outcomes.compute()
     assert asked == ["a", "a"]
-    assert outcomes.queries.confirmed == len(outcomes.analysed) == 5
+    assert outcomes.queries.confirmed == outcomes.queries.asked < len(outcomes.analysed) == 5
     arriving = [
         outcomes.name(analysed.topic_class) for analysed in outcomes.analysed if analysed.class_outcome.arrivals
     ]

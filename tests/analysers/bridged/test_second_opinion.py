@@ -104,7 +104,7 @@ NAMED = {
     "samples": (IN_A_COLOUR, (Sampler, "_samples", lambda *_, **__: ())),
     "outlines": (LEAKING, (Outlines, "of", lambda *_: Outline(0, ()))),
     "outlines in failures": (
-        FLEET + "  - {from: hub, to: shop-10, id: spare, topics: [{filter: u}]}\n" + ANY_LINK,
+        FLEET + ANY_LINK.replace("links: 1", "links: 2"),
         (screening.Screening, "tasks", lambda *_: []),
     ),
     "families": (TRIANGLE, (reduction, "topic_channels", lambda *_: [])),
