@@ -63,6 +63,8 @@ class Recording:
         self.spare_names = sys.maxsize
         #: Whether the result depends only on what is recorded.
         self.is_complete = True
+        #: Whether Helm or Kustomize has failed for good. The record then shows the inputs, but supports no result.
+        self.has_failed_rendering = False
         #: Whether an answer has changed during the run.
         self.has_conflict = False
         self._prefix = os.path.join(os.getcwd(), "")
@@ -113,6 +115,7 @@ class Recording:
         self.searches |= other.searches
         self.spare_names = min(self.spare_names, other.spare_names)
         self.has_conflict |= other.has_conflict
+        self.has_failed_rendering |= other.has_failed_rendering
         self.is_complete &= other.is_complete
 
     def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
@@ -294,6 +297,13 @@ def was_ruled_out(file: str, question: str) -> bool:
         note_ruled_out(name, question)
     note_queries([("content", name)])
     return True
+
+
+def note_failed_rendering() -> None:
+    """State that a chart or an overlay was not rendered, so that the next check tries again."""
+    if Recording.running:
+        note_queries([UNREPEATABLE])
+        Recording.running.has_failed_rendering = True
 
 
 def note_unrepeatable() -> None:

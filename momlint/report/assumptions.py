@@ -113,6 +113,8 @@ _OTHER_CONDITIONS: Final = {
     "empty-lookups": "`lookup` finds nothing",
     "unknown-values": "unknown values would not change what the charts deploy",
     "sample-settings": "the sample files stand for the absent ones",
+    "values-combinations": "other combinations of the values files add no fault",
+    "remote-add-ons": "remote add-ons affect no broker or client",
     "topic-names": "no topic that a wildcard requires has the alias of its target cluster as a part of its name",
 }
 #: The short verdict's clause for the conditions whose full wording is long.

@@ -29,6 +29,7 @@ REMOVED = frozenset(
         "momlint.estate.language",
         "momlint.fixing.writers.settings",
         "momlint.fixing.writers.trees",
+        "momlint.formats.kubernetes.rendering.stored_output",
         "momlint.inputs.formats.kubernetes.operators.mirror_drafts",
         "momlint.inputs.formats.kubernetes.operators.mirror_procedures",
         "momlint.inputs.formats.scripts.folders",

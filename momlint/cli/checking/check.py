@@ -88,10 +88,11 @@ def _only_fix(arguments: Arguments) -> int:
 
 def _check_with(cache: RunCache, arguments: Arguments) -> int:
     """Repeat the output of an earlier run if it still holds. Otherwise check the inputs and store the output."""
-    key = "output", arguments._replace(paths=paths_of(arguments), cache_dir=None), surroundings()
-    # The recording does not cover what Git says, so a hook or a run with a base reuses only the results of its steps.
-    is_repeatable = arguments.base is None and not _is_hook(arguments)
-    if is_repeatable and (stored := cache.get(key)):
+    is_hook = _is_hook(arguments)
+    key = "output", arguments._replace(paths=paths_of(arguments), cache_dir=None), surroundings(), is_hook
+    # The recording does not cover the revisions or the staged changes, so such runs reuse only their steps.
+    is_repeatable = arguments.base is None and not (is_hook and arguments.changed)
+    if is_repeatable and (stored := cache.get(key, lambda value: not is_hook or _has_same_untracked(*value[2]))):
         notes, output = stored[0], CheckOutput(*stored[1])
         for text in notes:
             note_printer(arguments)(text)
@@ -109,8 +110,17 @@ def _check_with(cache: RunCache, arguments: Arguments) -> int:
         if output.code == exits.FAULT or report.summary.undecided:
             note_unrepeatable()
         if is_repeatable:
-            cache.put(key, [[*map(mask, notes)], output._replace(messages=[*map(mask, output.messages)])])
+            masked = output._replace(messages=[*map(mask, output.messages)])
+            tracking = [[*report.sources], report.proof.untracked] if is_hook else None
+            cache.put_result(key, [[*map(mask, notes)], masked, tracking])
     return _write(output)
+
+
+def _has_same_untracked(files: Sequence[str], untracked: Sequence[str]) -> bool:
+    """Return whether Git still lacks the same `files` as when the output of a hook was stored."""
+    from momlint.cli.checking.hook import untracked_files
+
+    return untracked_files(files) == tuple(untracked)
 
 
 def _watch(arguments: Arguments) -> NoReturn:

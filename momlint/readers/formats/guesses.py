@@ -23,6 +23,8 @@ class GuessKind(enum.StrEnum):
     #: The text that stands for an unknown value. A fault that depends on it is a gap.
     UNKNOWN_VALUES = "unknown-values"
     SAMPLE = "sample-settings"
+    COMBINATIONS = "values-combinations"
+    ADD_ON = "remote-add-ons"
 
     @property
     def variable(self) -> str:

@@ -15,7 +15,7 @@ from momlint.base.read_cache import ReadCache
 from momlint.base.recording import Recording, paused, stamp_of
 from momlint.run.cache.evidence import evidence_of, has_held_still, is_current
 from momlint.run.cache.searches import recall_searches, searches_of
-from momlint.run.cache.store import default_folder, digest_of, read_entry, write_entry
+from momlint.run.cache.store import default_folder, digest_of, read_entry, remove_outdated_entries, write_entry
 from momlint.version import __version__
 
 if TYPE_CHECKING:
@@ -47,6 +47,7 @@ class RunCache:
             return None
         try:
             os.makedirs(folder, 0o700, exist_ok=True)
+            remove_outdated_entries(folder)
             return cls(folder, max_bytes)
         except OSError:
             return None
@@ -66,6 +67,11 @@ class RunCache:
     def put(self, key: object, value: object) -> None:
         """Store a JSON value without secrets when the `recording` block ends."""
         self._pending[self._name(key)] = value
+
+    def put_result(self, key: object, value: object) -> None:
+        """Like `put`, for the result of a finished check. It is dropped if rendering has failed."""
+        if not self._recording.has_failed_rendering:
+            self.put(key, value)
 
     def table(self, workspace: Workspace) -> StepTable:
         """Return the results of single steps for the searched folders. The `recording` block stores new ones."""

@@ -14,9 +14,10 @@ from momlint.base.access import MEGABYTE, read_regular
 #: The limits of a cache folder. The entries that were used least recently are removed first.
 MAX_BYTES, MAX_ENTRIES = 100 * MEGABYTE, 1000
 
-_SUFFIX = ".momlint-cache"
-#: The name of an entry, or of a temporary file that a killed run has left.
-_OWN_NAME = rf"[0-9a-f]{{32}}{re.escape(_SUFFIX)}(\.[0-9]+-[0-9]+\.part)?"
+#: The number is the version of the format. An entry without one may hold rendered Secrets.
+_SUFFIX = ".2.momlint-cache"
+#: The name of an entry of any version, or of a temporary file that a killed run has left.
+_OWN_NAME = r"[0-9a-f]{32}(\.[0-9]+)?\.momlint-cache(\.[0-9]+-[0-9]+\.part)?"
 
 
 def default_folder() -> str | None:
@@ -65,6 +66,14 @@ def remove_entries(folder: str) -> int:
     for _, _, file in entries:
         _remove(file)
     return len(entries)
+
+
+def remove_outdated_entries(folder: str) -> None:
+    """Remove the entries of other formats, if the folder allows it. Raise `OSError` if it cannot be listed."""
+    for name in os.listdir(folder):
+        if _SUFFIX not in name and re.fullmatch(_OWN_NAME, name):
+            with contextlib.suppress(OSError):
+                os.unlink(os.path.join(folder, name))
 
 
 def _checksum(key: str, body: bytes) -> bytes:

@@ -268,3 +268,10 @@ def test_reports_are_identical_after_random_changes(check, example):
         hits += check.hit
         check("-f", "json")
     assert hits
+
+
+def test_a_check_removes_the_entries_of_an_earlier_format(check):
+    outdated = check.folder / f"{'0' * 32}.momlint-cache"
+    write({outdated: "rendered output"})
+    check()
+    assert not outdated.exists()

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.compose.interpolation import interpolate
-from momlint.readers.formats.compose.samples import without_placeholders
+from momlint.readers.formats.compose.samples import known_part
 from momlint.source.values import Invalid, PackagingFile, Scalar
 
 
@@ -34,7 +34,7 @@ def read_env(
     if raw:
         lines = re.finditer(r"(?m)^[ \t]*([^\s#=]+)=([^\r\n]*)", source.text.text)
         written_values = {line[1]: Scalar(line[2], source, *line.span()) for line in lines}
-        return {name: _known_part(name, at) if is_sample else at for name, at in written_values.items()}
+        return {name: known_part(name, at) if is_sample else at for name, at in written_values.items()}
     from dotenv.parser import parse_stream  # It imports `logging`, and many projects have no such file.
 
     assignments: dict[str, Scalar] = {}
@@ -60,10 +60,6 @@ def read_env(
             value = variables[key]
         elif quote != "'":
             value = interpolate(at.with_value(value.replace("\\$", "$$") if quote == '"' else value), scope).value
-        assignments[key] = _known_part(key, at.with_value(value)) if is_sample else at.with_value(value)
+        assignments[key] = known_part(key, at.with_value(value)) if is_sample else at.with_value(value)
         earlier[key] = assignments[key].value
     return assignments
-
-
-def _known_part(name: str, value: Scalar) -> Scalar:
-    return without_placeholders(name, value) or value.with_value(f"${{{name}}}")

@@ -40,11 +40,11 @@ def sample_for(file: str, access: Access, variables: Mapping[str, str]) -> str |
     return samples[0] if len(samples) == 1 else None
 
 
-def without_placeholders(name: str, value: Scalar) -> Scalar | None:
-    """Return the value that a sample gives a variable, or None if the user must supply it."""
+def known_part(name: str, value: Scalar) -> Scalar:
+    """Return the value that a sample gives a variable. What the user must supply is unknown."""
     text = _URL_PASSWORD.sub(lambda password: f"{password[1]}${{{name}_PASSWORD}}@", value.value)
     if not text or _SECRET_NAME.search(name) or _PLACEHOLDER.search(text):
-        return None
+        return value.with_value(f"${{{name}}}")
     return value.with_value(text)
 
 

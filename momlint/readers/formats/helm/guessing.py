@@ -142,3 +142,13 @@ def unknown_guess(code: str, copy: PrivateCopy, tested_helpers: Sequence[str]) -
         "pass it with `--values FILE`" if copy.missing else "run `helm dependency build` first",
         tuple(alternatives[:_MAX_ALTERNATIVES]),
     )
+
+
+def combinations_guess(chart: str) -> Guess:
+    """Return the guess that the combinations of values files which were not rendered have no faults of their own."""
+    return Guess(
+        GuessKind.COMBINATIONS,
+        f"the other combinations of the values files of `{chart}` add no fault",
+        "the chart gets another combination of values files",
+        "pass each combination with `--values FILE`",
+    )

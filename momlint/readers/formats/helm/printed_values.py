@@ -17,6 +17,7 @@ from momlint.readers.formats.helm.actions import ACTION, HELPER_CALL
 from momlint.readers.formats.helm.release_values import values_of
 from momlint.readers.formats.helm.releases import HelmChartRelease
 from momlint.readers.formats.kubernetes.model.mappings import build, merged
+from momlint.readers.formats.kubernetes.rendering.locations import Locator
 from momlint.source.decoding import Text
 from momlint.source.origin import EmbeddedPiece, Origin
 from momlint.source.value_parsing import parse
@@ -49,14 +50,35 @@ class PrintedValues:
         start, end = span
         line = self._rendered.line(start.line - 1)
         marked = line[start.column - 1 : end.column - 1 if end.line == start.line else None][:_MAX_TEXT]
-        file, located = self._origin.locate(span)
-        values = [(keys, value) for keys, value in self._values if _printed_form(value, line)]
+        file, located = self.locate(span)
         if file not in self._templates:
-            return _pieces(marked, line, self._overriding(values, file, located.start.line))
-        code = self._code_behind(file, located.start.line)
+            return _pieces(marked, line, self._overriding(self._values_in(line), file, located.start.line))
+        return _pieces(marked, line, self._printed(line, file, located.start.line))
+
+    def locate(self, span: Span) -> tuple[str, Span]:
+        """Return the source of a span. A line of a values file may equal the rendered one only by chance."""
+        locator = self._origin.locate
+        assert isinstance(locator, Locator)
+        file, located = locator(span)
+        producer = None if file in self._templates else locator.better_template_line(span, file, located.start.line)
+        if producer is None or producer[0] not in self._templates:
+            return file, located
+        template, action = producer
+        printed = self._printed(self._rendered.line(span.start.line - 1), template, action.start.line)
+        lines = {(value.source.file, value.span.start.line) for value in printed}
+        if not printed or (file, located.start.line) in lines:
+            return file, located
+        return (printed[0].source.file, printed[0].span) if len(printed) == 1 else producer
+
+    def _values_in(self, line: str) -> list[tuple[tuple[str, ...], Scalar]]:
+        return [(keys, value) for keys, value in self._values if _printed_form(value, line)]
+
+    def _printed(self, line: str, file: str, number: int) -> list[Scalar]:
+        """Return the values that a line of a template has put into a rendered `line`."""
+        code = self._code_behind(file, number)
         # Of several values with one text, take the one whose keys the code spells out best.
         ranked: dict[str, list[tuple[int, Scalar]]] = {}
-        for keys, value in values:
+        for keys, value in self._values_in(line):
             if rank := _rank(keys, self._templates[file], code):
                 ranked.setdefault(value.value, []).append((rank, value))
         chosen: list[Scalar] = []
@@ -64,7 +86,7 @@ class PrintedValues:
             best_rank = max(rank for rank, _ in candidates)
             best = [value for rank, value in candidates if rank == best_rank]
             chosen += best if len(best) == 1 else ()
-        return _pieces(marked, line, chosen)
+        return chosen
 
     @cached_property
     def _values(self) -> list[tuple[tuple[str, ...], Scalar]]:

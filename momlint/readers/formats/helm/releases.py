@@ -12,12 +12,14 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.helm import is_chart
+from momlint.readers.formats.helm.combinations import covering_combinations, has_independent_choices
 from momlint.readers.formats.kubernetes.discovery.go_templates import filled, filled_text
-from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, words_of
+from momlint.readers.formats.kubernetes.discovery.repository import YAML, ManifestRepository, words_of
 from momlint.source.decoding import Text
 from momlint.source.values import Scalar, Table, join, walk
 
 PASS_VALUES = "pass the release's values with `--values FILE`, or check the output of `helm template`"
+_TOOL_FILE = re.compile(r"(?:Chart|requirements|kustomization|helmfile|skaffold|(?:docker-)?compose)?\..*")
 
 
 class SetOption(NamedTuple):
@@ -63,6 +65,8 @@ class HelmChartRelease:
     has_hidden_values: bool = False
     #: Whether ``--values`` describes it.
     is_given: bool = False
+    #: Whether variables choose its values files, and only some of their combinations are releases.
+    omits_combinations: bool = False
     #: The Kubernetes version and the comma-separated APIs that a command states.
     kube_version: str = ""
     api_versions: str = ""
@@ -114,12 +118,16 @@ class HelmChartRelease:
 
 
 def with_files(release: HelmChartRelease, repository: ManifestRepository) -> Iterator[HelmChartRelease]:
-    """Read the values files. A path with an unknown part gives one release for each file that it matches."""
-    for layer in release.values:
-        if isinstance(layer, ValuesPath) and layer.path.unset and (matches := _matches(layer, repository)):
-            for variables in matches:
-                yield from with_files(_filled(release, variables), repository)
-            return
+    """Read the values files. Paths with unknown parts give enough releases to use each file that they match."""
+    open_paths = (layer for layer in release.values if isinstance(layer, ValuesPath) and layer.path.unset)
+    matches = [*filter(None, (_matches(path, repository) for path in open_paths))]
+    if matches:
+        release = replace(release, omits_combinations=has_independent_choices(matches))
+    for variables in covering_combinations(matches) or [{}]:
+        yield _with_texts(_filled(release, variables) if variables else release, repository)
+
+
+def _with_texts(release: HelmChartRelease, repository: ManifestRepository) -> HelmChartRelease:
     result = replace(release, values=[], gaps=[*release.gaps])
     for layer in release.values:
         if not isinstance(layer, ValuesPath):
@@ -129,7 +137,7 @@ def with_files(release: HelmChartRelease, repository: ManifestRepository) -> Ite
             result.words |= words_of(os.path.splitext(layer.path.value)[0])
         elif not layer.is_optional or layer.path.path() is None:
             result.hide(layer.path, phrase("release-file-missing"))
-    yield result
+    return result
 
 
 def _file_of(values: ValuesPath, repository: ManifestRepository) -> str | None:
@@ -145,9 +153,24 @@ def _matches(values: ValuesPath, repository: ManifestRepository) -> list[dict[st
         parts = re.split(r"\$\{(\w+)\}", join(folder, values.path.value))
         pattern = re.compile("([^/$]+)".join(map(re.escape, parts[::2]))) if len(parts) < 8 else None
         found = filter(None, map(pattern.fullmatch, repository.files)) if pattern else ()
-        if matches := [dict(zip(parts[1::2], match.groups(), strict=True)) for match in found]:
+        matches = []
+        for match in found:
+            variables = dict(zip(parts[1::2], match.groups(), strict=True))
+            is_consistent = tuple(variables[name] for name in parts[1::2]) == match.groups()
+            has_fitting_suffix = "." in parts[-1] or match[0].removesuffix(".gotmpl").endswith(YAML)
+            if is_consistent and has_fitting_suffix and _may_hold_values(match[0], repository):
+                matches.append(variables)
+        if matches:
             return matches
     return []
+
+
+def _may_hold_values(file: str, repository: ManifestRepository) -> bool:
+    """Return whether a file is neither a manifest nor the configuration of a tool."""
+    if _TOOL_FILE.fullmatch(os.path.basename(file)):
+        return False
+    top_keys = set(re.findall(rb"(?m)^(\w+):", repository.files[file]))
+    return not {b"apiVersion", b"kind", b"metadata"} <= top_keys
 
 
 def _filled(release: HelmChartRelease, variables: Mapping[str, str]) -> HelmChartRelease:

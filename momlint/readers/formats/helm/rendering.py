@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.base.phrasing import fields_of, phrase
+from momlint.base.recording import note_failed_rendering
 from momlint.findings import Problem
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.guesses import Guess, GuessKind
@@ -24,7 +25,13 @@ from momlint.readers.formats.helm.dependencies import (
     identity_of,
     stated_identity,
 )
-from momlint.readers.formats.helm.guessing import cluster_guesses, name_guess, namespace_guess, unknown_guess
+from momlint.readers.formats.helm.guessing import (
+    cluster_guesses,
+    combinations_guess,
+    name_guess,
+    namespace_guess,
+    unknown_guess,
+)
 from momlint.readers.formats.helm.links import has_links, starts_broker, values_text
 from momlint.readers.formats.helm.printed_values import PrintedValues
 from momlint.readers.formats.helm.private_copy import PrivateCopy
@@ -41,10 +48,12 @@ from momlint.readers.formats.kubernetes.rendering.output import add_rendered
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer, RenderError
 from momlint.source.decoding import decode
 from momlint.source.gaps import Gap
-from momlint.source.values import Invalid, Scalar, Table
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table
 
 #: A chart may refuse an alternative of these guesses. Nobody can install it like that, so the trial is skipped.
 _REFUSABLE = (GuessKind.KUBE_VERSION, GuessKind.API_VERSIONS, GuessKind.UNKNOWN_VALUES)
+#: A file that Helm cannot parse. `PrivateCopy` numbers the values files of a release.
+_MALFORMED = re.compile(r"(?:cannot load|failed to parse) (?P<name>values-(?P<layer>\d{1,9})\.yaml|\w+\.yaml)")
 
 
 class RenderedRelease(NamedTuple):
@@ -83,8 +92,9 @@ class ChartRenderer:
         except Invalid as error:
             result.problems.append(replace(error.problem, message=phrase("chart-failed", why=error)))
         except RenderError as error:
+            note_failed_rendering()
             advice = _advice_for(error, chart, release)
-            failure = _place_of(str(error), chart).problem(phrase("chart-failed", why=error), advice)
+            failure = _place_of(str(error), chart, release).problem(phrase("chart-failed", why=error), advice)
             assert isinstance(failure, Gap)
             result.problems.append(replace(failure, refusal_doubt=_doubt_about_failure(error, chart, release)))
         else:
@@ -156,7 +166,7 @@ class ChartRenderer:
         }
         scopes = {file: chart.keys_of(path) for path, file in templates.items()}
         values = PrintedValues(manifest.source.text, origin, release, defaults, scopes)
-        result.origins[manifest.file] = origin._replace(values=values)
+        result.origins[manifest.file] = origin._replace(locate=values.locate, values=values)
         return manifest
 
     def _unknown_blocks(self, result: InstalledObjects, manifest: Manifest, copy: PrivateCopy) -> list[Problem]:
@@ -177,6 +187,8 @@ class ChartRenderer:
             guess = namespace_guess(manifest)
             if guess.alternatives or ".Release.Namespace" in self._code:
                 yield guess
+        if release.omits_combinations:
+            yield combinations_guess(self.chart.name.value)
         yield from cluster_guesses(self._code, copy)
         if copy.unknown:
             yield unknown_guess(self._code, copy, self._stand_ins.tested_helpers)
@@ -284,11 +296,26 @@ def _used(contents: Mapping[str, bytes], release: HelmChartRelease) -> Sequence[
     )
 
 
-def _place_of(message: str, chart: Chart) -> Scalar:
-    """Return the template line that an error message of Helm names, or else the chart's name."""
-    match = re.search(r"/((?:charts/[\w.-]+/)*templates/[\w./-]+)(?::(\d{1,9}))?", message)
-    if match is None or match[1] not in chart.files:
+def _place_of(message: str, chart: Chart, release: HelmChartRelease) -> Scalar:
+    """Return the line that an error message of Helm names, or else the chart's name."""
+    template = re.search(r"/((?:charts/[\w.-]+/)*templates/[\w./-]+)(?::(\d{1,9}))?", message)
+    if template and template[1] in chart.files:
+        return _line_start(open_source(chart.files[template[1]], chart.access), int(template[2] or 1))
+    malformed = _MALFORMED.search(message)
+    if malformed is None:
         return chart.name
-    source = open_source(chart.files[match[1]], chart.access)
-    start = source.text.starts[min(int(match[2] or 1), len(source.text.starts)) - 1]
+    stated_line = re.search(r"\bline (\d{1,9})", message)
+    line = int(stated_line[1]) if stated_line else 1
+    if malformed["layer"]:
+        layer = dict(enumerate(release.values, 1)).get(int(malformed["layer"]))
+        if not isinstance(layer, Scalar):
+            return release.chart
+        return _line_start(layer.source, line) if layer.value == layer.source.text.text else layer
+    subcharts = re.findall(r"unpacking (?:subchart )?(\S+) in ", message)
+    path = "".join(f"charts/{name}/" for name in subcharts) + malformed["name"]
+    return _line_start(open_source(chart.files[path], chart.access), line) if path in chart.files else chart.name
+
+
+def _line_start(source: PackagingFile, line: int) -> Scalar:
+    start = source.text.starts[min(line, len(source.text.starts)) - 1]
     return Scalar("", source, start, start)

@@ -52,7 +52,9 @@ def read(
     contents, projects = _contents(files, access)
     syncs = Syncs(ManifestRepository(files[0], access, variables, products))
     trees = [
-        KustomizationTree(file, access, products) for file in contents if file.rpartition("/")[2] in KUSTOMIZATIONS
+        KustomizationTree(file, access, products, variables)
+        for file in contents
+        if file.rpartition("/")[2] in KUSTOMIZATIONS
     ]
     trees.sort(key=lambda tree: (-len(tree.files), tree.file))  # Each overlay comes before its bases.
     overlays, owned = read_overlays(trees, syncs, render=render)

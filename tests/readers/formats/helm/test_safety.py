@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.comparison.effects.histories import commit, edit
 from tests.readers.formats.helm.charts import (
     BROKER,
     CLIENT,
@@ -115,8 +116,6 @@ def test_the_cache_depends_on_the_program_and_saves_its_start(tmp_path, monkeypa
     starts = log.read_text()
     write({"main.go": "package other\n"})
     assert (run("check", "--changed", "main.go", *cached)[0], run("check", *cached)[0]) == (0, 1)
-    write({"compose.yaml": "services: {web: {image: nginx}}\n", "post/README.md": "# Post\n"})
-    assert run("check", "--changed", "compose.yaml", "post/README.md", *cached)[0] == 0
     assert log.read_text() == starts
     assert not any(
         b"example/courier" in file.read_bytes() for file in (tmp_path / "cache").rglob("*") if file.is_file()
@@ -150,3 +149,38 @@ def test_a_hostile_chart_makes_no_request_and_reads_no_outside_file(tmp_path, mo
             server.accept()
     assert not (tmp_path / "ran").exists()
     assert (tmp_path / "outside.txt").stat().st_atime == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("error", ["no version is set", "Error: parse error at (post/templates/mq.yaml:1)"])
+def test_a_failed_rendering_is_tried_again(tmp_path, monkeypatch, error):
+    monkeypatch.delenv("MOMLINT_NO_CACHE")
+    write(chart() | {"main.go": "package main\n", "other/compose.yaml": "services: {bus: {image: 'nats:2.10'}}\n"})
+    failure = f"[ -e {tmp_path}/ready ] || {{ echo '{error}' >&2; exit 1; }}\n"
+    log = install(tmp_path / "bin", failure + printing(4300), monkeypatch)
+    time.sleep(0.05)
+    cached = ("--cache-dir", str(tmp_path / "cache"))
+    assert run("check", *cached)[0] == 0
+    starts = log.read_text()
+    run("check", "--changed", "main.go", *cached)
+    # The files of a chart are known even if Helm rejects it, so the hook can still skip an unrelated edit.
+    assert (log.read_text() == starts) == error.startswith("Error")
+    (tmp_path / "ready").touch()
+    assert run("check", *cached)[0] == 1
+
+
+@pytest.mark.slow
+def test_the_hook_for_all_files_starts_no_program_until_git_tracks_other_inputs(tmp_path, monkeypatch):
+    monkeypatch.delenv("MOMLINT_NO_CACHE")
+    monkeypatch.setenv("PRE_COMMIT", "1")
+    edit({"main.go": "package main\n"})
+    commit()
+    write(chart())
+    log = install(tmp_path / "bin", printing(4222), monkeypatch)
+    time.sleep(0.05)
+    command = ("check", "--cache-dir", str(tmp_path / "cache"))
+    first, starts = run(*command), log.read_text()
+    write({"main.go": "package other\n"})
+    assert (run(*command), log.read_text()) == (first, starts)
+    commit()
+    assert run(*command) == run("check", "--no-cache") != first

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
+from momlint.readers.formats.compose.samples import known_part
 from momlint.readers.formats.filesystem import open_source
 from momlint.readers.formats.kubernetes.kustomize.tree import KustomizationTree, file_of
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, store_of, unknown
-from momlint.source.values import InterpolationEdit, Invalid, Scalar, Table
+from momlint.source.values import InterpolationEdit, Invalid, Scalar, Table, join, walk
 
 
 def generate(tree: KustomizationTree, kind: str, entry: Table, resources: list[KubernetesObject]) -> None:
@@ -42,6 +43,30 @@ def generate(tree: KustomizationTree, kind: str, entry: Table, resources: list[K
     resources.append(replace(store, earlier_namespaces=history, has_unapplied_patch=has_unapplied_patch))
 
 
+def sample_contents(tree: KustomizationTree) -> dict[str, bytes]:
+    """Return the content that ``kustomize`` gets for each absent file with a sample."""
+    env_files: set[Scalar] = set()
+    for documents in tree.documents.values():
+        env_files.update(path for keys, path in walk([*documents]) if keys[-1] in ("env", "envs"))
+    contents = {}
+    for path in tree.samples:
+        if path in env_files:
+            text = "".join(f"{name}={value.value}\n" for name, value in _assignments(tree, path))
+        else:
+            text = unknown(path, posixpath.basename(path.value)).value
+        contents[join(path.source.folder, path.value)] = text.encode(errors="replace")
+    return contents
+
+
+def _assignments(tree: KustomizationTree, path: Scalar) -> Iterator[tuple[str, Scalar]]:
+    """Yield the variables of an env file or its sample. The passwords and placeholders of a sample are unknown."""
+    sample = tree.samples.get(path)
+    source = open_source(sample or tree.targets[path], tree.access)
+    for match in re.finditer(r"(?m)^[ \t]*([\w.-]+)=?([^\r\n]*)", source.text.text):
+        value = Scalar(match[2], source, *match.span(2), match[2])
+        yield match[1], known_part(match[1], value) if sample else value
+
+
 def _env_files(entry: Table) -> list[Scalar]:
     return [*entry.scalars("envs"), *entry.scalars("env")]
 
@@ -52,9 +77,7 @@ def _values(tree: KustomizationTree, entry: Table) -> Iterator[tuple[str, Scalar
     The content of a file that was not read is unknown.
     """
     for path in _env_files(entry):
-        source = open_source(tree.targets[path], tree.access)
-        for match in re.finditer(r"(?m)^[ \t]*([\w.-]+)=?([^\r\n]*)", source.text.text):
-            yield match[1], Scalar(match[2], source, *match.span(2), match[2])
+        yield from _assignments(tree, path)
     for literal in entry.scalars("literals"):
         key, _, value = literal.value.partition("=")
         is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"

@@ -14,6 +14,7 @@ from functools import cache, partial
 from itertools import chain
 
 from momlint.base.phrasing import phrase
+from momlint.base.recording import note_failed_rendering
 from momlint.readers.formats.filesystem import ContainerFiles, open_source
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.building.installations import (
@@ -29,6 +30,7 @@ from momlint.readers.formats.kubernetes.kustomize.direct import (
     first_unsupported,
     unsupported_in,
 )
+from momlint.readers.formats.kubernetes.kustomize.generators import sample_contents
 from momlint.readers.formats.kubernetes.kustomize.patches import PATCHES, first_deciding, with_patched_stores
 from momlint.readers.formats.kubernetes.kustomize.strategic_merge import Inexact
 from momlint.readers.formats.kubernetes.kustomize.syncs import Sync, Syncs
@@ -184,6 +186,7 @@ def _installation(
     environment = environment_of(sync.words) if has_brokers else frozenset()
     result = InstalledObjects(sync.at.source.file, sync.words, environment, texts=sync.texts | texts)
     result.covers.update(tree.files)
+    result.guesses += dict.fromkeys(tree.guesses)
     result.problems += [*tree.skipped, *tree.problems, *sync.gaps]
     if tree.problems:
         return result
@@ -214,7 +217,11 @@ def _installation(
         if sync.gaps:
             result.resources = [replace(resource, has_unread_change=True) for resource in result.resources]
     except RenderError as error:
+        if renderer and not renderer.why_missing():
+            note_failed_rendering()
         failure = (field or sync.at).problem(phrase("overlay-failed", why=error), error.help)
+        if error.printed and tree.omitted:  # A patch or a replacement may need one of their objects.
+            failure = tree.omitted[0]
         # The objects that need no rendering are still checked. The others are marked as unknown.
         direct = _installation(tree, sync, number, variables, renderer=None, has_brokers=has_brokers)
         if direct.resources:
@@ -269,6 +276,7 @@ def _rendered(tree: KustomizationTree, sync: Sync, at: Scalar, renderer: Rendere
     """Return the output of ``kustomize build``. Raise `RenderError` on failure."""
     # Kustomize gets the parsed kustomizations, so that it cannot find a path in them that momlint has not checked.
     contents = tree.files | {file: _as_json(documents, at) for file, documents in tree.documents.items()}
+    contents |= sample_contents(tree)
     files = {tree.relative(file): data for file, data in contents.items()}
     folder = os.path.join(os.curdir, os.path.dirname(tree.relative(tree.file)))
     if sync.body:

@@ -71,6 +71,8 @@ def _objects(repository: ManifestRepository, file: str, kind: str) -> list[Kuber
             if generated != kind or tree.problems:
                 continue
             for entry in tables(tree.documents[file][0], field):
+                if any(path in tree.samples for _, path in walk(entry)):
+                    continue  # Nothing here could name the guess, so the object stays unknown.
                 plain_entry = merged(entry)
                 plain_entry.pop("behavior", None)
                 generate(tree, kind, plain_entry, objects)

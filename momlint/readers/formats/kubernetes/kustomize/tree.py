@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from momlint.base.access import Access
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import allow_lists
+from momlint.readers.formats.compose.samples import sample_for, sample_guess
 from momlint.readers.formats.filesystem import exists, open_source
+from momlint.readers.formats.guesses import Guess, GuessKind
 from momlint.readers.formats.known_products import Products
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.charts.sources import ChartSource
+from momlint.readers.formats.kubernetes.kustomize.add_ons import add_on_guess, is_add_on
 from momlint.source.value_parsing import parse
-from momlint.source.values import Invalid, Scalar, Table, join, walk
+from momlint.source.values import Invalid, PackagingFile, Scalar, Table, join, walk
 
 MAX_DEPTH = 32
 GENERATORS = {"configMapGenerator": "ConfigMap", "secretGenerator": "Secret"}
@@ -27,6 +30,8 @@ _WITH_PATH = ("patches", "patchesJson6902", "replacements", "openapi")
 #: The built-in transformers that load no file.
 _TRANSFORMER = r"builtin/(?:Label|Annotations|Namespace|Prefix|Suffix|PrefixSuffix|ImageTag|ReplicaCount)Transformer"
 _REMOTE = r"(?i)\s*(?:https?:|\w+://|git::|[\w.-]+@[\w.-]+:|(?:github|gitlab)\.com[/:]|bitbucket\.org/)"
+_KIND = re.compile(r"""(?m)^kind: *["']?(\w+)""")
+_COPY = "copy it into the repository"
 _SAVE = "save the output of `kustomize build` where momlint can check it, then exclude this folder"
 
 
@@ -38,7 +43,9 @@ class KustomizationTree:
     `skipped` reports the fields of `ADDING`.
     """
 
-    def __init__(self, file: str, access: Access, products: Products) -> None:
+    def __init__(
+        self, file: str, access: Access, products: Products, variables: Mapping[str, str] | None = None
+    ) -> None:
         self.file, self.access, self.products = file, access, products
         self.files = {file: access.read(file)}
         self.documents: dict[str, list[Table]] = {}
@@ -48,6 +55,12 @@ class KustomizationTree:
         self.skipped: list[Problem] = []
         #: The kustomizations that install a chart with an adapter, and their values files.
         self.chart_files: set[str] = set()
+        #: The sample that stands for each absent file of a generator.
+        self.samples: dict[Scalar, str] = {}
+        #: The gaps of the resources that a guess leaves out. They count only if the overlay needs their objects.
+        self.omitted: list[Problem] = []
+        self.guesses: list[Guess] = []
+        self._variables = variables or {}
         self._root = access.widest_root_for(file)
         self._load(file, (file,))
 
@@ -71,10 +84,14 @@ class KustomizationTree:
                 self.chart_files.add(file)
                 paths = (*entry.scalars("valuesFile"), *entry.scalars("additionalValuesFiles"))
                 self.chart_files.update(filter(None, map(self._open, paths)))
-            if isinstance(body.get("resources"), list):
-                installer = re.compile(self.products.kubernetes.installers)
-                body["resources"] = [path for path in body.scalars("resources") if not installer.fullmatch(path.value)]
+            for key in ("resources", "bases"):
+                if isinstance(body.get(key), list):
+                    body[key] = [path for path in body.scalars(key) if not self._omit(path)]
             for field, path in sorted(_paths(body), key=lambda entry: entry[0] in _BASES):
+                if field in GENERATORS and (sample := self._sample_of(path)):
+                    self._use_sample(path, sample)
+                    self.samples[path] = sample.file
+                    continue
                 target = self._open(path)
                 if target is None:
                     continue
@@ -87,6 +104,42 @@ class KustomizationTree:
                         self._load(target, (*parents, target))
         except Invalid as error:
             self.problems.append(error.problem)
+
+    def _omit(self, path: Scalar) -> bool:
+        """Leave out a resource that installs an add-on, or whose sample has only Secrets. Return whether it does."""
+        if re.fullmatch(self.products.kubernetes.installers, path.value):
+            return True
+        if re.match(_REMOTE, path.value):
+            if GuessKind.ADD_ON.trial(self._variables) or not is_add_on(path.value, self.products):
+                return False
+            self.guesses.append(add_on_guess(path.source.file))
+            why = phrase("no-downloads")
+        else:
+            sample = self._sample_of(path)
+            if sample is None or set(_KIND.findall(sample.text.text)) != {"Secret"}:
+                return False
+            self._use_sample(path, sample)
+            why = phrase("does-not-exist")
+        self.omitted.append(path.problem(phrase("kustomization-not-read", why=why), _COPY))
+        return True
+
+    def _sample_of(self, path: Scalar) -> PackagingFile | None:
+        """Return the sample beside an absent file, if it has a readable one."""
+        file = path.path()
+        if file is None or re.match(_REMOTE, path.value) or self._leaves_root(path) or os.path.isdir(file):
+            return None
+        sample = sample_for(file, self.access, self._variables)
+        try:
+            return open_source(sample, self.access) if sample else None
+        except OSError:
+            return None  # `_open` reports the absent file.
+
+    def _use_sample(self, path: Scalar, sample: PackagingFile) -> None:
+        self.files[sample.file] = self.access.read(sample.file)
+        self.guesses.append(sample_guess(sample.file, join(path.source.folder, path.value)))
+
+    def _leaves_root(self, path: Scalar) -> bool:
+        return join(self.relative(path.source.folder), path.value).split("/")[0] == os.pardir
 
     def _load_transformers(self, path: Scalar, file: str) -> None:
         documents = parse(open_source(file, self.access))
@@ -102,10 +155,10 @@ class KustomizationTree:
         If the path is remote, outside the root or unreadable, add it to `missing` and return None.
         """
         file = path.path()
-        help_ = "copy it into the repository"
+        help_ = _COPY
         if re.match(_REMOTE, path.value):
             why = phrase("no-downloads")
-        elif file is None or join(self.relative(path.source.folder), path.value).split("/")[0] == os.pardir:
+        elif file is None or self._leaves_root(path):
             why, help_ = phrase("outside-root"), "check a parent folder, or allow one with `--root`"
         else:
             names = [join(file, name) for name in KUSTOMIZATIONS] if os.path.isdir(file) else [file]

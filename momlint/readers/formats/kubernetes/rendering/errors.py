@@ -34,7 +34,7 @@ _VOCABULARY = frozenset(
     such supported symbol syntax tab table target template templates than that the this to token too tpl type types
     unable unclosed undefined unexpected unique unknown unmarshal unmarshaling unsupported unterminated untyped use used
     using valid validation value values variable version want was when where which while with within without wrong yaml
-    zero
+    zero subchart unpacking
     """.split()  # noqa: SIM905
 )
 _WORD = re.compile(r"""(?:line \d+\b|can't|[^\s"'`()<>,;])+""")

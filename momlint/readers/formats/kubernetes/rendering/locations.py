@@ -23,6 +23,16 @@ class _Line(NamedTuple):
     number: int
 
 
+class _Excerpt(NamedTuple):
+    """A rendered line with its marked text, and the lines around it, nearest first."""
+
+    offset: int
+    line: str
+    marked: str
+    above: Sequence[str]
+    below: Sequence[str]
+
+
 class Locator:
     """Locates spans of `rendered` in `sources`. Earlier sources override later ones, and `owner` is the last resort.
 
@@ -34,10 +44,7 @@ class Locator:
 
     def __call__(self, span: Span) -> tuple[str, Span]:
         """Return the source file and span."""
-        text = self._rendered
-        start, end = (text.starts[min(line, len(text.starts)) - 1] + column - 1 for line, column in span)
-        before, after = _split(text.text[max(0, start - 4_000) : start]), _split(text.text[start : start + 4_000])
-        line, marked = _bare(before[-1] + after[0]), _split(text.text[start:end])[0].strip()
+        start, line, marked, above, below = self._excerpt(span)
         template = self._template_at(start)
         others = {file for file in self._templates.values() if file != template and file.endswith((".yaml", ".yml"))}
         # Try equal lines, then template lines that can produce the line, then lines that hold the value.
@@ -45,9 +52,31 @@ class Locator:
         candidates = candidates or [*self._matching(line, template)] or self._values(marked, others)
         if not candidates:
             return template or self._owner, _TOP
-        above = [*map(_bare, before[:-1][::-1][:_CONTEXT])]  # Nearest first.
-        below = [*map(_bare, after[1 : _CONTEXT + 1])]
-        file, number = max(candidates[:_MAX_CANDIDATES], key=lambda place: self._agreement(place, above, below))
+        best = max(candidates[:_MAX_CANDIDATES], key=lambda place: self._agreement(place, above, below))
+        return self._span_in(best, marked)
+
+    def better_template_line(self, span: Span, file: str, number: int) -> tuple[str, Span] | None:
+        """Return a template line that can print a span, if its surroundings fit better than those of a source line."""
+        start, line, marked, above, below = self._excerpt(span)
+        rival = _Line(file, number - 1)
+        candidates = [rival, *self._matching(line, self._template_at(start))]
+        best = max(candidates[:_MAX_CANDIDATES], key=lambda place: self._agreement(place, above, below))
+        return None if best == rival else self._span_in(best, marked)
+
+    def _excerpt(self, span: Span) -> _Excerpt:
+        text = self._rendered
+        start, end = (text.starts[min(line, len(text.starts)) - 1] + column - 1 for line, column in span)
+        before, after = _split(text.text[max(0, start - 4_000) : start]), _split(text.text[start : start + 4_000])
+        return _Excerpt(
+            offset=start,
+            line=_bare(before[-1] + after[0]),
+            marked=_split(text.text[start:end])[0].strip(),
+            above=[*map(_bare, before[:-1][::-1][:_CONTEXT])],
+            below=[*map(_bare, after[1 : _CONTEXT + 1])],
+        )
+
+    def _span_in(self, place: _Line, marked: str) -> tuple[str, Span]:
+        file, number = place
         source = self._sources[file].lines[number]
         marked = marked if marked and marked in source else source.strip()
         column = source.index(marked) + 1

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -14,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.base.clock import with_timer_paused
-from momlint.base.installed import find_program, identity_of, path_folders, shim_text
+from momlint.base.installed import find_program, path_folders, shim_text
 from momlint.base.lifeline import guarded_process
 from momlint.base.phrasing import phrase
 from momlint.base.process_limit import POLL_SECONDS, ProcessLimit
@@ -22,7 +23,6 @@ from momlint.base.read_cache import once_per_run
 from momlint.base.recording import note_unrepeatable, paused
 from momlint.base.signals import raising_on_termination
 from momlint.readers.formats.kubernetes.rendering.errors import reason
-from momlint.readers.formats.kubernetes.rendering.stored_output import StoredOutput
 from momlint.readers.formats.render_settings import RenderSettings
 
 MAX_SECONDS = 20
@@ -33,6 +33,7 @@ _INSTALLATION = {
     "helm": "install Helm 3.16 or later (https://helm.sh/docs/intro/install/), and add it to PATH",
     "kustomize": "install Kustomize (https://kustomize.io), and add it to PATH",
 }
+_INPUT_ERROR = re.compile(rb"templates/|values[\w-]*\.yaml|Chart\.yaml|kubeVersion|accumulat|kustomization|\bpatch\b")
 _CORRECT = "correct the error, or exclude the folder"
 
 
@@ -101,9 +102,6 @@ class Renderer:
         return RenderError(message, "raise `--timeout`, or exclude the folder")
 
     def _run_in_copy(self, command: Sequence[str], files: Mapping[str, bytes]) -> _Outcome:
-        stored = StoredOutput(identity_of(self._name), command, files)
-        if (earlier := stored.get()) is not None:
-            return _Outcome(self._result_of(*earlier, command, files))
         try:
             with raising_on_termination(), tempfile.TemporaryDirectory(prefix="momlint-") as temporary:
                 home = Path(temporary).resolve()
@@ -111,14 +109,12 @@ class Renderer:
                     target = home / "input" / path
                     target.parent.mkdir(parents=True, exist_ok=True)
                     target.write_bytes(data)
-                return self._execute(command, files, home, stored)
+                return self._execute(command, files, home)
         except OSError as error:
             message = phrase("program-not-run", name=self._name, why=error.strerror)
             return _Outcome(RenderError(message, f"check the installation of `{self._name}`"), is_repeatable=False)
 
-    def _execute(
-        self, command: Sequence[str], files: Mapping[str, bytes], home: Path, stored: StoredOutput
-    ) -> _Outcome:
+    def _execute(self, command: Sequence[str], files: Mapping[str, bytes], home: Path) -> _Outcome:
         seconds = min(MAX_SECONDS, self._seconds_left)
         environment = self._environment(command[0], home)
         started, first_cpu = time.monotonic(), _cpu_seconds_of_children()
@@ -146,10 +142,7 @@ class Renderer:
         printed = (home / ("errors" if process.returncode else "output")).read_bytes()
         if process.returncode:
             printed = printed.replace(os.fsencode(f"{home / 'input'}{os.sep}"), b"")
-        # Both programs exit with 1 if they reject their input. Any other failure may be the machine's fault.
-        is_repeatable = process.returncode in (0, 1)
-        if is_repeatable:
-            stored.put(process.returncode, printed)
+        is_repeatable = process.returncode == 0 or _rejects_input(process.returncode, printed)
         return _Outcome(self._result_of(process.returncode, printed, command, files), used, is_repeatable)
 
     def _too_slow(self, seconds: float) -> RenderError:
@@ -176,6 +169,11 @@ class Renderer:
         if os.name == "nt":
             environment["SYSTEMROOT"] = os.environ.get("SYSTEMROOT", "")
         return environment
+
+
+def _rejects_input(exit_code: int, printed: bytes) -> bool:
+    """Return whether an error concerns the input. Any other may come from the machine or from a wrapper script."""
+    return exit_code == 1 and _INPUT_ERROR.search(printed.partition(b"Error: ")[2]) is not None
 
 
 @once_per_run
