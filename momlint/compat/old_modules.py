@@ -100,6 +100,7 @@ MOVED_MODULES = {
     "momlint.cli.watch": "momlint.cli.checking.watch",
     "momlint.cli.why": "momlint.cli.queries.why",
     "momlint.clock": "momlint.base.clock",
+    "momlint.comparison.regressions.containers": "momlint.comparison.containers",
     "momlint.config": "momlint.run.config",
     "momlint.decimals": "momlint.base.decimals",
     "momlint.delivery": "momlint.analysers.sites",

@@ -8,10 +8,13 @@ from functools import cache
 from typing import Final, NamedTuple, Protocol
 
 from momlint.base.phrasing import phrase
+from momlint.base.read_cache import real_path
 from momlint.comparison.connections.edits import Edits, Place
 from momlint.comparison.connections.mentions import AddressMention
 from momlint.comparison.connections.revisions import Revision, labels_of, name_at
-from momlint.comparison.connections.sites import Server, Site
+from momlint.comparison.connections.sites import Client, Server, Site
+from momlint.comparison.containers import mounted_paths
+from momlint.comparison.revisions.affected import is_within
 
 #: The doubts about an address in code, one in a list, and one in the file of another environment.
 ONLY_CODE: Final = "the program does not use this value"
@@ -147,6 +150,15 @@ class Change:
         if any(file not in own and file not in new.site.files for file in self.edits.files):
             return True
         return _other_settings(old) != _other_settings(new)
+
+    def edits_files_of(self, client: Client, server: Server) -> bool:
+        """Return whether the change edits a file that a client mounts or is built from, apart from a server's own."""
+        build = client.container.built_from
+        paths = [*mounted_paths(client.container), *([real_path(build.folder or ".")] if build else ())]
+        for file in self.edits.files:
+            if file not in client.site.files and file not in server.files and is_within(file, paths):
+                return True
+        return False
 
     def labels_other_pods(self, labels: Collection[str], site: Site) -> bool:
         """Return whether the change adds all values of a selector to a file that a site lacks."""

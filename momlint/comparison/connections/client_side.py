@@ -8,7 +8,7 @@ from typing import NamedTuple
 from momlint.base.hosts import DEFAULT_NAMESPACE, is_loopback, service_of
 from momlint.base.old_files import plain_name
 from momlint.base.phrasing import phrase
-from momlint.base.spelling import is_near
+from momlint.base.spelling import is_near, is_slip
 from momlint.comparison.connections.addresses import Setting
 from momlint.comparison.connections.change import (
     ALTERNATIVE,
@@ -25,9 +25,11 @@ from momlint.comparison.connections.logins import admits_anybody, logins_of
 from momlint.comparison.connections.mentions import AddressMention
 from momlint.comparison.connections.revisions import name_at
 from momlint.comparison.connections.sites import COMPOSE, Client, Server
+from momlint.comparison.containers import unread_sources
 from momlint.comparison.renames.files import word_lists
 from momlint.readers.products.applications.keys import words_of
 from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.container_files import is_stand_in
 
 
 class _Keeper(NamedTuple):
@@ -160,6 +162,8 @@ class _EditedAddress:
             return None
         if self._is_used(new.value, edit):
             return None
+        if is_stand_in(new.value) and self._unread_overrides(edit):
+            return None
         keeper = None
         for server in self._kept:
             logins = logins_of(server).values()
@@ -183,6 +187,8 @@ class _EditedAddress:
             doubt = doubt or ALTERNATIVE
         elif self._kept and all(self._change.new.is_for_other_deployment(self._new, kept.site) for kept in self._kept):
             doubt = doubt or OTHER_DEPLOYMENT
+        if self._unread_overrides(edit) - _unread_sources(self._change.old.containers_of(self._old)):
+            doubt = doubt or "the new source of settings, which momlint cannot read, replaces this value"
         passwords = filter(None, (self._old.address.password, self._new.address.password))
         return BrokenConnection(
             message=message,
@@ -197,6 +203,13 @@ class _EditedAddress:
             hosts=[self._new.host],
             secrets=[password.value for password in passwords],
         )
+
+    def _unread_overrides(self, edit: Place) -> set[str]:
+        """Return the unread sources that may replace an edited value. None replaces a variable in a definition."""
+        clients = self._change.new.containers_of(self._new)
+        if self._new.source == "variable" and edit.file.endswith((".yaml", ".yml", ".json")):
+            return set()
+        return _unread_sources(clients)
 
     def _edit(self, new: Setting, old: Setting) -> Place:
         files = self._change.edited_files(self._new.client.site) if self._new.client else ()
@@ -269,17 +282,25 @@ class _EditedAddress:
         )
 
     def _lookup_doubt(self) -> str:
-        """Return a doubt if the change gives the client an external network or other name servers."""
+        """Return a doubt if the change gives the client an external network or other name servers.
+
+        Those that it already had may know the new host too, unless that is a misspelling of the old one.
+        """
         old, new = (
             _lookups(self._change.old.containers_of(self._old)),
             _lookups(self._change.new.containers_of(self._new)),
         )
-        return "" if new <= old else "something outside the project has that name"
+        is_certain = not new or (new <= old and is_slip(self._new.host, self._old.host))
+        return "" if is_certain else "something outside the project has that name"
 
     def _is_slip(self) -> bool:
         """Return whether the new namespace is a misspelling of the old one."""
         old, new = (service_of(mention.host, "")[1] for mention in (self._old, self._new))
         return bool(old and self._kept) and is_near(new, old, 1)
+
+
+def _unread_sources(clients: Sequence[Client]) -> set[str]:
+    return {source for client in clients for source in unread_sources(client.container, client.site.files)}
 
 
 def _lookups(clients: Sequence[Client]) -> set[str]:

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.comparison.connections.addresses import WrittenAddress
 from momlint.comparison.connections.edits import Place
-from momlint.comparison.connections.sites import Server
+from momlint.comparison.connections.sites import Client, Server
 from momlint.model.network.passwords import Password, PlainPassword
 from momlint.readers.products.applications.keys import read_key
 from momlint.source.template_variables import unknown_names
+
+_LOGIN_WORDS: Final = frozenset(("token", "creds", "credentials", "nkey", "jwt", "jaas"))
 
 
 class Login(NamedTuple):
@@ -25,8 +27,21 @@ class Login(NamedTuple):
         """Return the password, unless it is hashed."""
         return self.password.text if isinstance(self.password, PlainPassword) else ""
 
+    @property
+    def token(self) -> str:
+        """Return the user name if it needs no password, as a NATS token does."""
+        is_token = isinstance(self.password, PlainPassword) and not self.password.text
+        return self.user if self.user and is_token else ""
+
+    @property
+    def secret(self) -> str:
+        """Return the text that no output may show."""
+        return self.text or self.token
+
     def admits(self, address: WrittenAddress) -> bool:
         """Return whether an address has this login."""
+        if self.token and address.password is None:
+            return address.user == self.token
         if address.password is None or len({self.user, address.user} - {None}) > 1:
             return False
         return bool(self.password.matches(address.password.value))
@@ -35,6 +50,16 @@ class Login(NamedTuple):
 def logins_of(server: Server) -> dict[str, Login]:
     """Return the logins by user. If no reader shows any, return the passwords in the server's settings by key."""
     return dict(_users(server)) or dict(_settings(server))
+
+
+def may_have_login(client: Client, host: str) -> bool:
+    """Return whether a container's variables or flags hold a login for a broker, even one with an unknown value."""
+    for setting in client.site.settings_of(client.container):
+        key = read_key(setting.key)
+        is_login = key.role in ("user", "password") or not _LOGIN_WORDS.isdisjoint(key.words)
+        if (is_login and key.protocol is not None) or f"@{host}" in setting.value.lower():
+            return True
+    return False
 
 
 def admits_anybody(server: Server) -> bool:

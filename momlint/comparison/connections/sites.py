@@ -13,6 +13,7 @@ from typing import Final, Literal, NamedTuple
 
 from momlint.base.environments import environments_in
 from momlint.base.hosts import service_of
+from momlint.base.loading import load
 from momlint.comparison.connections.addresses import Setting, WrittenAddress, addresses_in, variable_key
 from momlint.comparison.connections.edits import Place
 from momlint.comparison.connections.kubernetes import KubernetesObjects, KubernetesService, Workload
@@ -35,6 +36,7 @@ from momlint.readers.inputs.reading.brokers import read_service
 from momlint.readers.products.applications.keys import read_key, words_of
 from momlint.readers.products.applications.table import key_table
 from momlint.readers.products.distributions import DISTRIBUTIONS
+from momlint.readers.products.registry import PRODUCTS
 from momlint.source.origin import Sourced
 from momlint.source.values import walk
 
@@ -126,6 +128,9 @@ class Server:
         """Return the known listeners that serve clients, and not operators or other servers."""
         services = {*CLIENT_SERVICES.values(), "amqp10"}
         listeners = self.broker.listeners if self.broker else ()
+        product = PRODUCTS.get(self.broker.kind) if self.broker else None
+        if product is not None and product.unlinked_listeners:
+            listeners = load(product.unlinked_listeners)(self.broker)
         return [
             listener
             for listener in listeners

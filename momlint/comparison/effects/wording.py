@@ -60,7 +60,8 @@ def _effect(change: Change) -> str:
         case ChangeEffect.REFUSED if kind.tool is DeployingTool.CLOUDFORMATION:
             return phrase("change-name-taken", subject=subject, cause=cause)
         case ChangeEffect.REFUSED:
-            return phrase("change-refused", actor=kind.actor, subject=subject, cause=cause)
+            actor = next((edit.actor for edit in change.edits if edit.actor), kind.actor)
+            return phrase("change-refused", actor=actor, subject=subject, cause=cause)
         case ChangeEffect.UNSUPPORTED:
             return phrase("change-unsupported", actor=change.edits[0].actor or kind.actor, subject=subject, cause=cause)
         case ChangeEffect.CASCADED if change.dependants:

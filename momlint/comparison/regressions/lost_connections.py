@@ -16,8 +16,8 @@ from momlint.base.old_files import old_name
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import real_path
 from momlint.comparison.connections.repeated_connections import stopped_brokers
+from momlint.comparison.containers import asks_for, has_same_start, variable_at
 from momlint.comparison.regressions.additions import is_document
-from momlint.comparison.regressions.containers import changed_variables, commands_in
 from momlint.comparison.regressions.reached import Reached, answered_sessions, links_of
 from momlint.comparison.regressions.revisions import Client, Contents, Revisions, places_of
 from momlint.comparison.regressions.vacant_names import VacantNames
@@ -71,6 +71,7 @@ class LostConnections:
         self._candidates = [unit for unit in revisions.old.units if self._reached.may_have_lost(unit)]
         self._applications = cache(self._read_applications)
         self._has_edited_code = cache(self._is_edited)
+        self._departed: dict[int, dict[tuple[str, int], str]] = {}
 
     @property
     def has_candidates(self) -> bool:
@@ -178,8 +179,9 @@ class LostConnections:
                 guesses = (*old.opened.guesses, *successor.project.guesses)
                 doubt = self._guess_doubt(guesses, at, address) or self._client_doubt(client, successor)
                 doubt = doubt or self._pairing_doubt(keys[0], application.name)
-                target = targets[address.host, address.port][0]
-                yield _Loss(application.name, address.host, at, *_definition(old, target), doubt, is_client=True)
+                broker, broker_at = _definition(old, targets[address.host, address.port][0])
+                doubt = doubt or self._leftover_doubt(unit, client, address.host, broker)
+                yield _Loss(application.name, address.host, at, broker, broker_at, doubt, is_client=True)
 
     def _link_losses(self, unit: Deployment) -> Iterator[_Loss]:
         """Yield a loss for each end of a link whose addresses all led to brokers that are gone."""
@@ -227,11 +229,31 @@ class LostConnections:
         before, after = client.service, successor.service
         if before is None or after is None:
             return ""
-        is_same = before.container.image == after.container.image and commands_in(before) == commands_in(after)
         has_new_code = after.built_from is not None and self._has_edited_code(after.built_from.folder)
-        if is_same and not has_new_code and not changed_variables(before, after):
+        if has_same_start(before, after) and not has_new_code:
             return ""
         return f"the same change makes `{client.application.name}` stop using this address"
+
+    def _leftover_doubt(self, unit: Deployment, client: Client, host: str, broker: str) -> str:
+        """Return a doubt if a client only shares the line of its address with one that the change removes or edits."""
+        service, owner = client.service, client.application.owner
+        if service is None:
+            return ""
+        for line, address in _address_lines(client):
+            user = self._departed_clients(unit).get(line) if address.host == host else None
+            if user and not asks_for(service, broker, variable_at(service, owner.file_of(address.at), address)):
+                return f"only `{user}` used this shared setting"
+        return ""
+
+    def _departed_clients(self, unit: Deployment) -> Mapping[tuple[str, int], str]:
+        """Return the old clients that the change removes or edits, by the lines of their addresses."""
+        if id(unit) not in self._departed:
+            departed = self._departed[id(unit)] = {}
+            for name, client in self._revisions.old.contents(unit).clients.items():
+                successor = self._successor(client)
+                if successor is None or self._client_doubt(client, successor):
+                    departed.update((line, name) for line, _ in _address_lines(client))
+        return self._departed[id(unit)]
 
     def _pairing_doubt(self, key: PeerKey, client: str) -> str:
         """Return a doubt if another Compose file has the broker. One that has the client too is an alternative."""
@@ -271,6 +293,12 @@ class LostConnections:
         advice = "make sure that it still reaches a broker, or that it needs none"
         message = phrase("client-no-longer-checked", client=name, why=why)
         return Problem("MOM848", span, message, advice, file=file, data={"client": name})
+
+
+def _address_lines(client: Client) -> Iterator[tuple[tuple[str, int], Address]]:
+    for address in client.addresses():
+        at = real_place(client.project, client.application.owner.file_of(address.at), address.at.span)
+        yield _line_of(at), address
 
 
 def _dialled_by_routes(broker: Broker) -> Iterator[Sequence[Address]]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Final
@@ -17,7 +17,7 @@ from typing import Final
 from momlint.base.faults import FaultTrait, traits_in
 from momlint.base.hosts import is_loopback
 from momlint.base.spelling import is_slip
-from momlint.comparison.regressions.containers import (
+from momlint.comparison.containers import (
     changed_variables,
     commands_in,
     mounted_paths,
@@ -227,8 +227,8 @@ class _OldDoubts:
 
     def _may_have_moved(self, old: Client, new: Client) -> bool:
         """Return whether a host of the client may now lead to a broker that momlint does not know."""
-        old_hosts = {address.host for address in _addresses(old)}
-        addresses = {address.host: address for address in _addresses(new)}
+        old_hosts = {address.host for address in old.addresses()}
+        addresses = {address.host: address for address in new.addresses()}
         for _, key, resolution in new.deployed.reaches:
             path = resolution.path
             if key is None or path is None or path.is_open is not False or key[1] not in addresses:
@@ -250,8 +250,8 @@ class _OldDoubts:
         before, after = old.service, new.service
         if before is None or after is None:
             return before is after
-        variables = {_variable_of(new, address) for address in _addresses(new)}
-        if variables != {_variable_of(old, address) for address in _addresses(old)}:
+        variables = {_variable_of(new, address) for address in new.addresses()}
+        if variables != {_variable_of(old, address) for address in old.addresses()}:
             return False
         if "" not in variables and not any(_session_doubts(new)):
             return commands_in(before) == commands_in(after)  # No image or file overrides a variable.
@@ -268,11 +268,6 @@ def _is_mismatch(finding: Finding) -> bool:
     if finding.code != "MOM808":
         return False
     return finding.kind in _MISMATCHES or FaultTrait.REFUSED_SESSION in traits_in(finding.phrase)
-
-
-def _addresses(client: Client) -> Iterator[Address]:
-    for session in client.application.sessions:
-        yield from (connection.address for connection in session.connections if connection.address)
 
 
 def _variable_of(client: Client, address: Address) -> str:

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.access import Access
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import phrase, phrases_in, reason_of
 from momlint.base.spelling import is_slip
@@ -19,8 +20,10 @@ from momlint.comparison.regressions.revisions import Revisions, TouchedDeploymen
 from momlint.findings import Problem, Span
 from momlint.lint.results import FileResult
 from momlint.readers.checks.certainty import graded
+from momlint.readers.formats.compose.samples import sample_for
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project
+from momlint.readers.inputs.discovery.gitignore import is_ignored
 from momlint.readers.inputs.model import real_place
 from momlint.source.decoding import Text
 from momlint.source.gaps import Gap
@@ -57,10 +60,8 @@ def invalid_documents(revisions: Revisions) -> Iterator[Problem]:
 def missing_resources(revisions: Revisions) -> Iterator[Problem]:
     """Yield each entry of a kustomization whose file the change deletes, or whose name it misspells.
 
-    Any other absent file may be generated, and so may one that Git now ignores.
+    Any other absent file may be generated.
     """
-    if any(os.path.basename(file) == ".gitignore" for file in revisions.edited):
-        return
     for file in sorted(revisions.old.files):
         entries = _resources(file, revisions.new) if os.path.basename(file) in KUSTOMIZATIONS else []
         missing = [entry for entry in entries if not os.path.lexists(join(folder_of(file), entry.value))]
@@ -70,10 +71,17 @@ def missing_resources(revisions: Revisions) -> Iterator[Problem]:
         with revisions.old.entered():
             present = {name for name in old_entries if os.path.lexists(join(folder_of(file), name))}
         for entry in missing:
+            if _is_kept_outside_git(join(folder_of(file), entry.value), revisions):
+                continue
             if entry.value in present or (
                 entry.value not in old_entries and any(is_slip(entry.value, name) for name in present)
             ):
                 yield _refusal(file, entry.span, phrase("file-missing", file=f"`{entry.value}`"), "")
+
+
+def _is_kept_outside_git(path: str, revisions: Revisions) -> bool:
+    """Return whether each user supplies an absent file, because Git ignores it or it has a sample."""
+    return is_ignored(path) or sample_for(path, Access(None, revisions.new.workspace.max_bytes), {}) is not None
 
 
 def _resources(file: str, revision: TouchedDeployments) -> list[Scalar]:
@@ -95,15 +103,21 @@ def refused_projects(revisions: Revisions, reported: Collection[str | None]) -> 
         if gap is None or project.file not in revisions.old.files:
             continue
         accepted = _accepted_variants(revisions) if accepted is None else accepted
-        if project.variant not in accepted[project.file]:
-            continue
         file, span = real_place(project, gap.file or project.file, gap.span)
+        # The only release of a chart gains a variant's name if it fails, because guessed values then render beside it.
+        is_only_release = accepted[project.file] == {""} and _was_values_file(file, project, revisions)
+        if project.variant not in accepted[project.file] and not is_only_release:
+            continue
         text = revisions.new.text_of(file)
         why = refusal_in(gap.message)
         is_template = reason_of(why) != "program-failed" and text is not None and _is_at_template(text, span)
         if not (file in reported or (file, span) in places or is_template):
             places.add((file, span))
             yield _refusal(file, span, why, gap.refusal_doubt if isinstance(gap, Gap) else "")
+
+
+def _was_values_file(file: str, project: Project, revisions: Revisions) -> bool:
+    return any(old.file == project.file and file in old.values for old in revisions.old.projects.values())
 
 
 def hide_gaps(results: Sequence[FileResult], refusals: Sequence[Problem]) -> None:

@@ -14,6 +14,7 @@ from momlint.findings import Finding, Span
 from momlint.lint.options import Options
 from momlint.lint.pipeline import check_opened
 from momlint.lint.results import FileResult
+from momlint.model.network.addresses import Address
 from momlint.model.network.applications import Application
 from momlint.model.network.broker import Broker
 from momlint.readers.formats.model import Project, Service
@@ -34,6 +35,11 @@ class Client(NamedTuple):
     package: Package
     project: Project
     deployed: DeployedClient
+
+    def addresses(self) -> Iterator[Address]:
+        """Yield the addresses of all its sessions."""
+        for session in self.application.sessions:
+            yield from (connection.address for connection in session.connections if connection.address)
 
 
 class Contents(NamedTuple):

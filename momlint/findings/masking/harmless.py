@@ -26,8 +26,8 @@ _SUBJECTS: Final = frozenset(
 #: The other words that such a name may have.
 _QUALIFIERS: Final = frozenset(
     """
-    access active alternate api auto cfg cleanup config consumer controller data dead default delayed delete delivery
-    deployment dest dup duplicate first group history host in initial instance insync io isr kafka kraft leader
+    access active alternate api auto cfg claim cleanup config consumer controller data dead default delayed delete
+    delivery deployment dest dup duplicate first group history host in initial instance insync io isr kafka kraft leader
     letter log management master max message mirror msg network node num offsets per persist pod process
     quorum replication resource retry revision segment service src state target transaction visibility volume x
     """.split()  # noqa: SIM905

@@ -92,6 +92,8 @@ class Application(NamedTuple):
     is_observer: bool = False
     #: The faults in its settings that need not stop a connection.
     slips: tuple[SettingsFault, ...] = ()
+    #: The limit that keeps one of its settings files unread, as a clause that follows "because".
+    exceeded_limit: str = ""
 
 
 class AttachedApplications(NamedTuple):

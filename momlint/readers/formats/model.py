@@ -14,6 +14,7 @@ from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.formats.distributions import Distribution
 from momlint.readers.formats.guesses import Guess
 from momlint.readers.formats.reachability import DirectedPolicy, Placement
+from momlint.readers.formats.storage import FixedValues
 from momlint.source.decoding import Text
 from momlint.source.files import Files
 from momlint.source.gaps import Effect, gap, hides_no_link, without_links
@@ -126,6 +127,8 @@ class Service(Placement):
     placed: PlacedPods | None = None
     #: Only the comparison of two revisions reads this.
     definition: ServiceDefinition | None = field(default=None, compare=False, repr=False)
+    #: Likewise. It is set for a broker that momlint derives from the values of a chart.
+    fixed_values: FixedValues | None = field(default=None, compare=False, repr=False)
     #: The objects that the broker needs, and that Kubernetes refuses or lacks. Each problem comes with any doubt.
     refusals: Sequence[tuple[Problem, str]] = ()
     #: The key of a field that may keep Kubernetes from running the broker, and that momlint does not check.

@@ -25,6 +25,15 @@ class Volume(NamedTuple):
     source: str = ""
 
 
+class FixedValues(NamedTuple):
+    """The values that a chart writes to the fields of a StatefulSet which cannot be updated. None is unknown."""
+
+    claim_size: Scalar | None = None
+    #: It is empty for the cluster's default storage class.
+    claim_class: Scalar | None = None
+    pod_policy: Scalar | None = None
+
+
 def host_volumes(at: Scalar) -> tuple[Volume, ...]:
     """Return the folders of a process that runs directly on a host."""
     return Volume("/", at, is_lasting=True), *(Volume(folder, at, is_lasting=False) for folder in TEMPORARY_FOLDERS)

@@ -10,6 +10,7 @@ from momlint.readers.formats.kubernetes.charts.values import ChartValues
 from momlint.readers.formats.kubernetes.charts.workloads import CHART_LABELS
 from momlint.readers.formats.kubernetes.model.mappings import build, pick
 from momlint.readers.formats.kubernetes.model.objects import labels, tables
+from momlint.readers.formats.storage import FixedValues
 from momlint.source.credentials import mark_written
 from momlint.source.values import Scalar, Table, rewritten, text_at
 
@@ -40,6 +41,17 @@ def selector_labels(values: ChartValues) -> dict[str, str]:
 def pod_labels(values: ChartValues, path: str) -> dict[str, str]:
     """Return the labels of the pods whose own labels are at `path`."""
     return CHART_LABELS | labels(values.table("commonLabels")) | labels(values.table(path)) | selector_labels(values)
+
+
+def fixed_values(values: ChartValues, prefix: str = "") -> FixedValues:
+    """Return what cannot be updated in the StatefulSet whose values start with `prefix`."""
+    policy = values.scalar(f"{prefix}podManagementPolicy")
+    if not values.is_on(f"{prefix}persistence.enabled") or values.scalar(f"{prefix}persistence.existingClaim").value:
+        return FixedValues(pod_policy=policy)
+    # The precedence of the global values differs between versions.
+    has_global = any(values.scalar(f"global.{key}").value for key in ("storageClass", "defaultStorageClass"))
+    storage_class = None if has_global else values.scalar(f"{prefix}persistence.storageClass")
+    return FixedValues(values.scalar(f"{prefix}persistence.size"), storage_class, policy)
 
 
 def broker_version(values: ChartValues) -> str:

@@ -74,6 +74,8 @@ class Product(NamedTuple):
     managed_resources: str = ""
     #: Names ``(broker: Broker) -> BrokerImports``. Both records are in `momlint.readers.products.managed`.
     imports: str = ""
+    #: Returns the listeners of a `Broker` with their users and TLS, if the reader leaves those to linking.
+    unlinked_listeners: str = ""
 
 
 class ManagedService(NamedTuple):

@@ -12,7 +12,7 @@ from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.template_filling import hide, reveal
-from momlint.readers.products.text import read_text
+from momlint.readers.products.text import read_text, wide_encoding_problems
 from momlint.source.files import File
 from momlint.source.template_variables import expand, unknown_names
 
@@ -33,7 +33,7 @@ def open_config(kind: str, file: File, context: ReaderContext) -> tuple[BrokerBu
     """Return an empty broker for a main configuration file, and whether the file is text."""
     text, problems, is_text = read_text(file.data, file.name, latin1=kind in _ACCEPT_LATIN1)
     broker = BrokerBuilder(kind, [(file.name, text)], problems=problems, id=context.id)
-    _check_byte_order_mark(broker, file)
+    _check_encoding(broker, file)
     return broker, is_text
 
 
@@ -42,13 +42,19 @@ def add_text(broker: BrokerBuilder, file: File) -> int | None:
     text, problems, is_text = read_text(file.data, file.name, latin1=broker.kind in _ACCEPT_LATIN1)
     broker.texts.append((file.name, text))
     broker.problems += problems
-    _check_byte_order_mark(broker, file)
+    _check_encoding(broker, file)
     return len(broker.texts) - 1 if is_text else None
 
 
-def _check_byte_order_mark(broker: BrokerBuilder, file: File) -> None:
-    """Report a byte order mark in the last text. Mosquitto 2.0.11 reads it as part of a setting's name."""
-    if broker.kind == "mosquitto" and file.data.startswith(b"\xef\xbb\xbf"):
+def _check_encoding(broker: BrokerBuilder, file: File) -> None:
+    """Report an encoding of the last text that Mosquitto 2.0.11 and nats-server 2.9.10 do not read.
+
+    Both take a byte order mark for a part of a setting's name.
+    """
+    if broker.kind not in ("mosquitto", "nats"):
+        return
+    broker.problems += wide_encoding_problems(file, broker.texts[-1][1])
+    if file.data.startswith(b"\xef\xbb\xbf"):
         at = At(0, 0, 0, 0, len(broker.texts) - 1)
         refuse(broker, at, phrase("byte-order-mark"), "save it as UTF-8 without a byte order mark")
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Problem
-from momlint.source.decoding import Text, decode
+from momlint.source.decoding import REPLACEMENT, Text, decode
 from momlint.source.files import File, Files
 
 
@@ -22,6 +22,13 @@ def read_text(data: bytes, file: str, *, latin1: bool = False) -> tuple[Text, li
         data = re.sub("[\udc80-\udcff]+", _from_latin1, escaped).encode()
     text, problems, is_text = decode(data)
     return text, [_for_config(problem, file) for problem in problems], is_text
+
+
+def wide_encoding_problems(file: File, text: Text) -> list[Problem]:
+    """Return the problem of a file in UTF-16 or UTF-32, for a broker that reads neither."""
+    if b"\0" not in file.data[:4] or REPLACEMENT in text.text:
+        return []  # `read_text` reports a damaged or binary file.
+    return [Problem("MOM813", text.span(0, 0), phrase("wide-encoding"), "save it as UTF-8", file=file.name)]
 
 
 def optional_file(files: Files, parent: str, path: str) -> File | None:

@@ -9,10 +9,12 @@ from momlint.base.hosts import ANY_HOST, is_internal, is_loopback
 from momlint.base.phrasing import phrase
 from momlint.comparison.connections.addresses import Setting
 from momlint.comparison.connections.broker_side.edited import EditedBroker
-from momlint.comparison.connections.change import BrokenConnection
+from momlint.comparison.connections.change import BrokenConnection, MentionPair, title_of
 from momlint.comparison.connections.edits import Place
-from momlint.comparison.connections.logins import logins_of
+from momlint.comparison.connections.logins import logins_of, may_have_login
+from momlint.comparison.connections.revisions import name_at
 from momlint.comparison.connections.sites import Server
+from momlint.comparison.containers import has_same_start, start_of
 from momlint.comparison.renames.files import word_lists
 from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import TOP
@@ -20,6 +22,7 @@ from momlint.model.network.model import Listener
 from momlint.readers.products.applications.keys import words_of
 from momlint.readers.products.applications.table import key_table
 
+_UPDATE_CLIENTS: Final = "update the clients in the same change"
 _BIND_ANY: Final = "bind the listener to `0.0.0.0`, so that other containers reach it"
 
 
@@ -82,26 +85,65 @@ def _host_network_doubt(broker: EditedBroker) -> str:
 
 
 def new_demands(broker: EditedBroker) -> Iterator[BrokenConnection]:
-    """Yield the first listener that starts to demand a login or TLS, if no client changes."""
+    """Yield the first listener that starts to demand a login or TLS, while a client stays as it is."""
     server = broker.new
     for old, new in _paired(broker):
-        users, admits = server.users_at(new), _admits_anonymous(server, new)
-        # A reader does not always know what a flag or a variable with a password admits.
-        logins = [] if admits or logins_of(broker.old) else [*logins_of(server).values()]
+        if old.loopback is not None:
+            continue
+        logins, users = [*logins_of(server).values()], server.users_at(new)
+        pairs = [pair for pair in broker.staying if pair.new.address.port_number in _ports_to(server, pair, new)]
+        pairs = [pair for pair in pairs if not broker.is_own(pair)]
         if old.uses_tls is False and new.uses_tls:
-            demand, place = "TLS", server.place_of(new.protocol_at or new.at)
-        elif _admits_anonymous(broker.old, old) and (admits is False or logins):
+            demand, place, unprepared = "TLS", server.place_of(new.protocol_at or new.at), []
+        elif _starts_to_demand_login(broker, old, new):
+            if pairs and all(any(login.admits(pair.new.address) for login in logins) for pair in pairs):
+                continue  # An earlier change has prepared the clients.
             demand, place = "a login", logins[0].place if logins else server.place_of((users and users.at) or new.at)
+            unprepared = [pair for pair in pairs if _stays_without_login(broker, pair)]
         else:
             continue
-        if old.loopback is None and not broker.may_edit_clients:
+        edit = broker.change.edits.first_in(server.files, place)
+        if not broker.may_edit_clients:
             message = phrase("broker-starts-to-demand", broker=server.name, demand=demand, port=new.port)
-            edit = broker.change.edits.first_in(server.files, place)
-            broken = broker.alone(
-                message, "update the clients in the same change", edit, "its clients already have that"
-            )
-            yield broken._replace(secrets=[*broken.secrets, *(login.text for login in logins_of(server).values())])
-            return
+            broken = broker.alone(message, _UPDATE_CLIENTS, edit, "its clients already have that")
+        elif unprepared:
+            cited = broker.best_of(unprepared).new
+            message = phrase("client-lacks-new-login", broker=server.name, port=new.port, other=title_of(cited))
+            broken = broker.alone(message, _UPDATE_CLIENTS, edit, "its code has a login")._replace(other=cited.place)
+        else:
+            continue
+        yield broken._replace(secrets=[*broken.secrets, *(login.secret for login in logins)])
+        return
+
+
+def _starts_to_demand_login(broker: EditedBroker, old: Listener, new: Listener) -> bool:
+    admits, had_logins = _admits_anonymous(broker.new, new), bool(logins_of(broker.old))
+    if broker.old.users_at(old) is None:
+        # An image's own configuration shows no list of users.
+        return admits is False and not had_logins and broker.old.broker is not None and broker.old.broker.is_fully_read
+    # A reader does not always know what a flag or a variable with a password admits.
+    gains_logins = admits is None and not had_logins and bool(logins_of(broker.new))
+    return bool(_admits_anonymous(broker.old, old)) and (admits is False or gains_logins)
+
+
+def _ports_to(server: Server, pair: MentionPair, listener: Listener) -> set[int | None]:
+    """Return the ports with which an address may reach a listener. None stands for a port that is not stated."""
+    forwards = server.forwards.get(name_at(server, pair.new), {})
+    return {None, listener.port, *(port for port, target in forwards.items() if target == listener.port)}
+
+
+def _stays_without_login(broker: EditedBroker, pair: MentionPair) -> bool:
+    """Return whether the client with an address shows no login, and the change leaves it alone."""
+    change, address = broker.change, pair.new.address
+    before, after = change.old.containers_of(pair.old), change.new.containers_of(pair.new)
+    if address.user or address.password or not after or len(before) != len(after):
+        return False
+    for old, new in zip(before, after, strict=True):
+        if not has_same_start(old.container, new.container) or start_of(old.container) != start_of(new.container):
+            return False
+        if change.edits_files_of(new, broker.new) or may_have_login(new, pair.new.host):
+            return False
+    return True
 
 
 def _paired(broker: EditedBroker) -> Iterator[tuple[Listener, Listener]]:

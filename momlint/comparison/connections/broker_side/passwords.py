@@ -51,7 +51,7 @@ def new_passwords(broker: EditedBroker) -> Iterator[BrokenConnection]:
             broken = broker.alone(phrase("password-unused", edit=clause), _ADVICE, edit, NO_CLIENT)
         else:
             continue
-        secrets = [*broken.secrets, login.old.text, login.new.text]
+        secrets = [*broken.secrets, login.old.secret, login.new.secret]
         yield broken._replace(secrets=secrets, secret_places=[edit, *broken.secret_places])
 
 

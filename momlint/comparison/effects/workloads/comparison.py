@@ -10,7 +10,7 @@ from momlint.comparison.effects.edits import value_of
 from momlint.comparison.effects.identities import matched_groups, may_be_equal
 from momlint.comparison.effects.matching import compare_pair
 from momlint.comparison.effects.records import Change, ChangeEffect, FieldValue, ManagedObject, Persistence
-from momlint.comparison.effects.workloads.reading import NODE_NAME, Workload
+from momlint.comparison.effects.workloads.reading import FIXED_FIELDS, NODE_NAME, Workload
 from momlint.comparison.effects.workloads.volumes import DATA_FOLDER
 from momlint.source.values import folder_of
 
@@ -98,12 +98,24 @@ def _edited(before: Workload, after: Workload) -> list[Change]:
         if (field in old_fields) != (field in new_fields):
             old_fields.setdefault(field, FieldValue(None))
             new_fields.setdefault(field, FieldValue("" if new.persistence is Persistence.LOST else None))
+    comparable = [field for field in FIXED_FIELDS if field in old_fields and field in new_fields]
+    old_fields, new_fields = _with_fixed(old_fields, comparable), _with_fixed(new_fields, comparable)
     folders = {fields.get(DATA_FOLDER, FieldValue(None)).value for fields in (old_fields, new_fields)}
     # A node finds no data in another folder, whatever its name.
     ignored = frozenset({NODE_NAME, "address"} if len(folders - {None}) > 1 else ())
     new = replace(new, fields=new_fields, traits=frozenset(traits), ignored_fields=ignored)
     changes = compare_pair(replace(old, kind=new.kind, address=new.address, fields=old_fields), new)
     return [replace(change, old=replace(change.old, address=old.address)) for change in changes]
+
+
+def _with_fixed(fields: Mapping[str, FieldValue], comparable: Collection[str]) -> dict[str, FieldValue]:
+    """Keep only the `comparable` ones of the `FIXED_FIELDS`. Each replaces the value of the release that states it."""
+    replaced = {(fields[field].at, fields[field].written) for field in comparable}
+    kept = {}
+    for field, value in fields.items():
+        if field in comparable or (field not in FIXED_FIELDS and (value.at, value.written) not in replaced):
+            kept[field] = value
+    return kept
 
 
 def _in_project(fields: Mapping[str, FieldValue], old_name: str, new_name: str) -> dict[str, FieldValue]:

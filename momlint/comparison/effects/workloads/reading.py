@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from momlint.comparison.effects.documents import document_fields, file_field, location_in
+from momlint.comparison.effects.documents import document_fields, field_value, file_field, location_in
 from momlint.comparison.effects.identities import scope_in
 from momlint.comparison.effects.records import (
     FieldValue,
@@ -24,13 +24,16 @@ from momlint.model.facts.stores import Cluster, ClusterMember
 from momlint.model.network.broker import Broker
 from momlint.readers.formats.guards import digest
 from momlint.readers.formats.model import Project, Service, ServiceDefinition
+from momlint.readers.formats.storage import FixedValues
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
 from momlint.readers.inputs.model import real_place
-from momlint.readers.products.managed import BrokerImports, field_of
+from momlint.readers.products.managed import BrokerImports, as_bytes, field_of
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import text_at
 
 NODE_NAME: Final = "node name"
+#: The name of each part of `FixedValues`.
+FIXED_FIELDS: Final = ("claim size", "claim class", "pod policy")
 #: A field of a definition that states a variable. The group holds its name.
 _VARIABLE: Final = re.compile(r"environment\.(.+)|spec\.template\.spec\.containers\.[^.]+\.env\.(.+)\.(?:name|value)")
 _SELECTED: Final = "spec.selector.matchLabels."
@@ -141,11 +144,24 @@ def _fields(runner: _Runner) -> dict[str, FieldValue]:
         fields |= storage_fields(service, runner.member.data, project)
     if service is not None and service.definition is not None:
         fields |= _defined_fields(service, service.definition, project)
+    if service is not None and service.fixed_values is not None:
+        fields |= _fixed_fields(service.fixed_values, project)
     if runner.imports is not None and service is not None:
         fields[NODE_NAME] = _node_name(runner, runner.imports.data_location[0], fields)
     if service is not None and service.definition is not None and not service.definition.is_exact:
         fields = {name: replace(value, value=None) for name, value in fields.items()}
     return fields | _file_fields(runner) | _call_fields(runner)
+
+
+def _fixed_fields(fixed: FixedValues, project: Project) -> dict[str, FieldValue]:
+    """Return the `FIXED_FIELDS` that are known."""
+    fields = {}
+    for name, value in zip(FIXED_FIELDS, fixed, strict=True):
+        if value is not None:
+            fields[name] = field_value(
+                field_of(value, "(default)", as_bytes if value is fixed.claim_size else str), project
+            )
+    return fields
 
 
 def _call_fields(runner: _Runner) -> dict[str, FieldValue]:

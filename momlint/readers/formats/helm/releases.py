@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -121,10 +121,26 @@ def with_files(release: HelmChartRelease, repository: ManifestRepository) -> Ite
     """Read the values files. Paths with unknown parts give enough releases to use each file that they match."""
     open_paths = (layer for layer in release.values if isinstance(layer, ValuesPath) and layer.path.unset)
     matches = [*filter(None, (_matches(path, repository) for path in open_paths))]
-    if matches:
-        release = replace(release, omits_combinations=has_independent_choices(matches))
-    for variables in covering_combinations(matches) or [{}]:
-        yield _with_texts(_filled(release, variables) if variables else release, repository)
+    combinations = covering_combinations(matches)
+    if not combinations:
+        yield _with_texts(release, repository)
+    elif has_independent_choices(matches):
+        release = replace(release, omits_combinations=True)
+    for variables in combinations:
+        # A path with many variables may match only once some of them have values.
+        yield from with_files(_filled(release, variables), repository)
+
+
+def without_repeated_files(releases: Iterable[HelmChartRelease], used: set[str]) -> Iterator[HelmChartRelease]:
+    """Yield the first result of `with_files`, and each further combination with a file that is not yet `used`.
+
+    The environments of a helmfile, or the elements of an ApplicationSet, share `used`. This function adds to it.
+    """
+    earlier = frozenset(used)
+    for number, release in enumerate(releases):
+        if number == 0 or not (release.omits_combinations and earlier.issuperset(release.texts)):
+            used.update(release.texts)
+            yield release
 
 
 def _with_texts(release: HelmChartRelease, repository: ManifestRepository) -> HelmChartRelease:

@@ -65,6 +65,8 @@ def entry_of(application: Application, project: Project, outcomes: Sequence[Addr
     """Return the entry of a client. It is partial if only some of its addresses are checked."""
     unchecked = [address for address in outcomes if address.outcome is not WorkloadOutcome.CHECKED]
     outcome, reason = next((address for address in unchecked or outcomes if address.reason), REACHED)
+    if reason == _HIDDEN:
+        reason = application.exceeded_limit or reason
     if 0 < len(unchecked) < len(outcomes):
         outcome = WorkloadOutcome.PARTIAL
     file, span = real_place(project, application.owner.file_of(application.at), application.at.span)

@@ -165,6 +165,19 @@ def inherited(folder: str) -> Ignores | None:
 
     Return None if they ignore the whole folder, as ``out/`` and ``out/*`` do. Naming such a folder overrides them.
     """
+    ignores = _of_parents(folder)
+    return None if ignores.matches("any name", is_folder=False) else ignores
+
+
+def is_ignored(path: str) -> bool:
+    """Return whether the rules ignore a path that need not exist. One without a suffix may be a folder."""
+    folder, name = os.path.split(os.path.abspath(path))
+    if "." not in name and inherited(path) is None:
+        return True
+    return _of_parents(folder).with_own(folder, [".gitignore"]).matches(name, is_folder=False)
+
+
+def _of_parents(folder: str) -> Ignores:
     parent, names = os.path.realpath(folder), []
     while not os.path.lexists(os.path.join(parent, ".git")):
         parent, name = os.path.split(parent)
@@ -175,4 +188,4 @@ def inherited(folder: str) -> Ignores | None:
     for name in reversed(names):
         ignores = ignores.with_own(parent, [".gitignore"]).below(name)
         parent = os.path.join(parent, name)
-    return None if ignores.matches("any name", is_folder=False) else ignores
+    return ignores

@@ -56,7 +56,8 @@ def settings_of(service: Service, variables: Mapping[str, str], surroundings: Su
     if not launch.is_complete:
         settings = [_without_file_password(setting) for setting in settings]
     files, refused = (*of_framework.files, *of_files.files), (*of_framework.refused, *of_files.refused)
-    return with_checked_values(ContainerSettings(_enabled(settings), files, refused))
+    checked = with_checked_values(ContainerSettings(_enabled(settings), files, refused))
+    return checked._replace(oversized=(*of_framework.oversized, *of_files.oversized))
 
 
 def _launch_of(service: Service, variables: Mapping[str, str]) -> Launch:

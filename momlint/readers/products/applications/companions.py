@@ -168,13 +168,13 @@ def shown(text: str | None) -> str | None:
     return text if text and is_clear(text) and text[0] not in "\"'" else None
 
 
-def _password(setting: ClientSetting) -> str | None:
-    """Return the password that the client sends, or None if that is unknown."""
+def _credential(setting: ClientSetting) -> str | None:
+    """Return the user name or the password that the client sends, or None if that is unknown."""
     if _may_be_interpolated(setting):
         return None
     is_in_properties = setting.value.file.endswith(".properties") and setting.is_literal
-    if is_in_properties and setting.key.flat in key_table().words["verbatim_passwords"]:
-        return setting.text if shown(setting.text.strip("\"'")) else None
+    if is_in_properties and setting.key.flat in key_table().words["verbatim_logins"]:
+        return setting.value.value if shown(setting.text.strip("\"'")) else None
     return shown(setting.text)
 
 
@@ -239,8 +239,8 @@ def _login(endpoint: AddressSetting, beside: dict[str, list[ClientSetting]]) -> 
     is_without_sasl = any(setting.text.upper() in ("PLAINTEXT", "SSL") for setting in beside["security_protocol"])
     if is_without_sasl or any(server.has_options and server.user is None for server in servers):
         return UNKNOWN_CREDENTIALS, None
-    users = [None if _may_be_interpolated(setting) else shown(setting.text) for setting in beside["user"]]
-    passwords = [_password(setting) for setting in beside["password"]]
+    users = [_credential(setting) for setting in beside["user"]]
+    passwords = [_credential(setting) for setting in beside["password"]]
     for setting in beside["jaas"]:
         options = {name: value for name, _, value in _JAAS_OPTION.findall(setting.text)}
         if _is_malformed_entry(setting.text):

@@ -127,7 +127,12 @@ def _of_container(
     place = owner.at(at)
     consulted = tuple(name for name in collected.files if name not in project.origins)
     return Application(
-        service.replica_of or service.name, owner.build(FAMILY, ("#",), consulted), place, sessions, slips=slips
+        service.replica_of or service.name,
+        owner.build(FAMILY, ("#",), consulted),
+        place,
+        sessions,
+        slips=slips,
+        exceeded_limit=next(iter(collected.oversized), ""),
     )
 
 

@@ -98,6 +98,8 @@ class ContainerSettings(NamedTuple):
     settings: Sequence[ClientSetting] = ()
     files: Sequence[str] = ()
     refused: Sequence[RefusedSetting] = ()
+    #: The files that exceed the size limit, each as a clause.
+    oversized: Sequence[str] = ()
 
 
 class Launch(NamedTuple):

@@ -89,6 +89,7 @@ NATS = Product(
     images=r"(?:^|library/|docker\.io/|bitnami/|bitnamilegacy/)nats|synadia/nats-server",
     packaging=f"{__name__}.packaging:PACKAGING",
     managed_resources=f"{__name__}.nack_managed:describe",
+    unlinked_listeners=f"{__name__}.listeners:unlinked_listeners",
     writer=f"{__name__}.writer:NatsWriter",
     start=_START,
     # A pattern that starts with a literal is much faster than one that starts with `^`.

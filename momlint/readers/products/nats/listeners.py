@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.model.network.broker import Broker
 from momlint.model.network.model import Listener
 from momlint.model.network.users import UserList
 from momlint.readers.products.builder import BrokerBuilder
@@ -29,6 +30,17 @@ def describe_listeners(broker: BrokerBuilder, values: StatedValues) -> None:
         _described(listener, name.partition(" ")[0], server, values, lists)
         for name, listener in server.listeners.items()
     ]
+
+
+def unlinked_listeners(broker: Broker) -> list[Listener]:
+    """Return the listeners of a server that is not linked. Those for clients have their users and TLS."""
+    server, values = server_of(broker), StatedValues(broker)
+    lists = UserLists(server, values)
+    described = {}
+    for kind in server.listeners.keys() & {"client", "mqtt"}:
+        listener = server.listeners[kind]
+        described[listener.port] = _described(listener, kind, server, values, lists)
+    return [described.get(listener.port, listener) for listener in broker.listeners]
 
 
 def _described(listener: Listener, kind: str, server: NatsServer, values: StatedValues, lists: UserLists) -> Listener:

@@ -90,7 +90,10 @@ class UserLists:
         login = login if has_own else self._authorization
         if is_mqtt and login.get("token"):
             return None  # The token is the password of any user name.
-        return self._shared(login, source.get("no_auth_user"))
+        users = self._shared(login, source.get("no_auth_user"))
+        if users is None and (token := login.get("token")):
+            return UserList(token.key_at, is_complete=False, has_unread_users=True)
+        return users
 
     def _shared(self, login: Map, default: ConfigEntry | None) -> UserList | None:
         """Return the users of the accounts and of ``authorization``, or else the single login in `login`."""

@@ -14,7 +14,7 @@ from functools import cached_property
 
 from momlint.readers.formats.helm.charts import Chart
 from momlint.readers.formats.helm.finders import argo, commands, flux, helmfile, values_files
-from momlint.readers.formats.helm.releases import HelmChartRelease, with_files
+from momlint.readers.formats.helm.releases import HelmChartRelease, with_files, without_repeated_files
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository, environment_of
 from momlint.source.values import folder_of, join
 
@@ -32,7 +32,11 @@ class ReleaseCatalogue:
     def stated(self) -> list[HelmChartRelease]:
         """Return the releases that an object, a helmfile or a command defines."""
         found = (release for find in _FINDERS for release in find(self.repository))
-        releases = (release for unread in found for release in with_files(unread, self.repository))
+        releases: list[HelmChartRelease] = []
+        used_files: dict[tuple[str, int, str], set[str]] = {}
+        for unread in found:
+            used = used_files.setdefault((unread.file, unread.chart.start, unread.chart.value), set())
+            releases += without_repeated_files(with_files(unread, self.repository), used)
         return [
             replace(release, environment=release.environment or environment_of(release.words)) for release in releases
         ]

@@ -10,7 +10,7 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.kubernetes.charts.releases import ReleaseValues, release_of
 from momlint.readers.formats.kubernetes.charts.sources import ChartSource, may_be_derived, sources_of
-from momlint.readers.formats.kubernetes.charts.values import ChartValues
+from momlint.readers.formats.kubernetes.charts.values import ChartValues, RefusedValues
 from momlint.readers.formats.kubernetes.charts.workloads import ChartOutput, ChartService, ChartWorkload
 from momlint.readers.formats.kubernetes.discovery.gitops import flux_objects, known, unlisted
 from momlint.readers.formats.kubernetes.discovery.remote_charts import NOT_AVAILABLE
@@ -50,6 +50,8 @@ def with_derived_charts(cluster: KubernetesCluster) -> KubernetesCluster:
                 objects += builder.objects(output)
             except Invalid as error:
                 cause = NOT_AVAILABLE._replace(reason=str(error))
+                if isinstance(error, RefusedValues):
+                    cause = cause._replace(advice="correct the values so that `helm template` succeeds")
                 if problem := resource.values_problem:
                     why = phrase("chart-values-invalid", file=problem.file, line=problem.span.start.line)
                     cause = cause._replace(reason=why, advice=f"correct `{problem.file}`: {problem.message}")
@@ -165,6 +167,7 @@ class _ObjectBuilder:
                 pod,
                 files={**workload.files},
                 declared=workload.declared,
+                fixed_values=workload.fixed_values,
                 requests=[*workload.requests],
                 pod_sets=partial(workload.pod_sets, pod.owner),
             )

@@ -14,6 +14,10 @@ from momlint.source.value_parsing import parse
 from momlint.source.values import Invalid, PackagingFile, Scalar, Table, Value, rewritten
 
 
+class RefusedValues(Invalid):
+    """The chart's own validation refuses the values, so Helm installs nothing."""
+
+
 @dataclass(frozen=True)
 class ChartValues:
     """The `stated` values above the chart's `defaults`. A method raises `Invalid` if it cannot give an exact result.
@@ -90,6 +94,11 @@ class ChartValues:
             return bool(value)
         return is_on(build(self.chart, **{path: self.scalar(path)}), path)
 
+    def may_be_on(self, path: str) -> bool:
+        """Return whether a value is true or unknown."""
+        value = self.get(path)
+        return (isinstance(value, Scalar) and bool(value.unset)) or self.is_on(path)
+
     def reject(self, *paths: str) -> None:
         """Raise `Invalid` if one of these values is set."""
         for path in filter(self.is_on, paths):
@@ -98,6 +107,10 @@ class ChartValues:
     def unread(self, path: str) -> Invalid:
         """Return the error for a value whose effect only the templates show."""
         return Invalid(self.chart, phrase("chart-value-unread", key=path))
+
+    def refusal(self, combination: str) -> Invalid:
+        """Return the error for a combination of values that the chart's own validation refuses."""
+        return RefusedValues(self.chart, phrase("chart-values-refused", combination=combination))
 
     def filled(self, template: Scalar) -> Scalar:
         """Fill in the plain references of a value that the chart treats as a template. Other actions are unknown."""

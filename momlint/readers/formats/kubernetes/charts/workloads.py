@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.pod_sets import UNKNOWN_VALUE, PodSet
+from momlint.readers.formats.storage import FixedValues
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Scalar, Table
 
@@ -40,6 +41,7 @@ class ChartWorkload(NamedTuple):
     files: Mapping[str, Scalar | TextBuilder] = {}
     declared: object = None
     requests: Sequence[ApiRequest] = ()
+    fixed_values: FixedValues | None = None
 
 
 class ChartService(NamedTuple):

@@ -18,7 +18,7 @@ from momlint.readers.formats.kubernetes.model.external_secrets import TemplatedS
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.pod_sets import PodSet
 from momlint.readers.formats.model import Project
-from momlint.readers.formats.storage import Volume
+from momlint.readers.formats.storage import FixedValues, Volume
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table
 
@@ -78,6 +78,7 @@ class Pod:
     is_application: bool = False
     #: Describes the pods that an operator or a chart starts for `owner`. Without it, their placement is unknown.
     pod_sets: Callable[[], Sequence[PodSet]] | None = None
+    fixed_values: FixedValues | None = None
 
     def downward(self, path: str) -> str | None:
         """Return a field of the downward API, or None if it is known only at run time."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final, TypeAlias
 
 from momlint.base.phrasing import phrase, reason_of
@@ -38,6 +38,12 @@ _INDEXED_KEY: Final = re.compile(r"(.+)\[[0-9]+\]")
 
 class UnreadableSettings(Exception):
     """A file is too large, is no text, or has invalid syntax. It may be a template that the application fills."""
+
+
+def oversized(files: Iterable[File]) -> list[str]:
+    """Return a clause for each file that `documents_in` skips because of its size."""
+    names = (posixpath.basename(file.name) for file in files if len(file.data) > MAX_BYTES)
+    return [f"`{name}` is larger than {MAX_BYTES // 1_000_000} MB, the limit for a settings file" for name in names]
 
 
 def syntax_of(path: str) -> str:

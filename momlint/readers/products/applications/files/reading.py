@@ -17,6 +17,7 @@ from momlint.readers.products.applications.files.flattening import (
     Document,
     UnreadableSettings,
     documents_in,
+    oversized,
     syntax_of,
 )
 from momlint.readers.products.applications.files.invalid import has_lost_address, hidden_addresses, refusal_of
@@ -78,7 +79,10 @@ def file_settings(launch: Launch, surroundings: Surroundings, taken: Collection[
                 is_built_in=entry.is_built_in, doubt=doubt, is_final=is_final
             )
     return ContainerSettings(
-        [setting for settings in merged.values() for setting in settings.values()], consulted, refused
+        [setting for settings in merged.values() for setting in settings.values()],
+        consulted,
+        refused,
+        oversized(file for entry, file in candidates.items() if entry.is_chosen),
     )
 
 

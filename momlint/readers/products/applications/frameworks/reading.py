@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from momlint.model.facts.clients import Surroundings
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.products.applications.endpoints import endpoint_of
+from momlint.readers.products.applications.files.flattening import oversized
 from momlint.readers.products.applications.files.invalid import has_lost_address, hidden_addresses
 from momlint.readers.products.applications.frameworks.defaults import (
     channel_topics,
@@ -105,7 +106,7 @@ def _in_effect(launch: Launch, surroundings: Surroundings, recognised: _Recognis
                 )
     if not any(map(endpoint_of, settings)):
         settings += [*_lost_addresses(settings, merged, launch, surroundings)]
-    return ContainerSettings(settings, [*files.consulted], refused)
+    return ContainerSettings(settings, [*files.consulted], refused, oversized(merged.loaded))
 
 
 def _lost_addresses(

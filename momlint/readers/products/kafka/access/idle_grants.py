@@ -27,6 +27,8 @@ from momlint.readers.products.kafka.access.users import KafkaPrincipal, KafkaPri
 from momlint.readers.products.kafka.model.acls import ILLEGAL_IN_TOPICS, Acl, AclIndex, is_unknown
 from momlint.readers.products.kafka.model.declared import ACLS, TOPICS, USERS, declared_topics
 from momlint.readers.products.kafka.model.servers import KafkaServer
+from momlint.source.gaps import Effect, with_effect
+from momlint.source.values import Table
 
 _SEPARATORS: Final = "._-"
 #: Kafka, Strimzi and Confluent's components create the topics whose names start like this.
@@ -85,12 +87,22 @@ class _GrantChecker:
     def problems(self) -> Iterator[Problem]:
         if self._users.authoriser.kind in ("none", "other"):
             return
+        yield from self._unnamed_users()
         reported: set[tuple[KafkaPrincipal | None, str | None, bool]] = set()
         for user, acl in self._grants:
             key = user, acl.name, acl.is_prefix
             if key not in reported and not self._known.has_match(acl) and (problem := self._problem(user, acl)):
                 reported.add(key)
                 yield problem
+
+    def _unnamed_users(self) -> Iterator[Problem]:
+        """Yield a gap for each user with grants whose name is unknown. No check reads its grants."""
+        advice = "pass the value with `--var`, or a chart's values with `--values FILE`"
+        for request in self._requests:
+            has_grants = request.path[0].value == USERS and isinstance(request.body, Table) and request.body.get("acls")
+            if has_grants and is_unknown(request.path[1].value):
+                name = request.path[1]
+                yield with_effect(name.problem(phrase("user-name-unknown", name=name.value), advice), Effect.OUTSIDE)
 
     @cached_property
     def _grants(self) -> list[tuple[KafkaPrincipal | None, Acl]]:

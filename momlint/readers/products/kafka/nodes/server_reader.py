@@ -30,7 +30,7 @@ from momlint.readers.products.kafka.model.servers import (
 )
 from momlint.readers.products.kafka.nodes.listeners import ListenerPlan, listener_for
 from momlint.readers.products.kafka.nodes.starting import check_start
-from momlint.readers.products.text import read_text
+from momlint.readers.products.text import read_text, wide_encoding_problems
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
@@ -63,7 +63,7 @@ def add_file(broker: BrokerBuilder, server: KafkaServer, file: File, context: Re
 
     text, problems, is_text = read_text(file.data, file.name, latin1=True)
     broker.texts.append((file.name, text))
-    broker.problems += problems
+    broker.problems += (*problems, *wide_encoding_problems(file, text))
     server.location, server.variable_prefix = (file.name, TOP.span), ""
     # A condition in a template may remove any line.
     has_conditions = _TEMPLATE_TAG.search(text.text) is not None

@@ -29,7 +29,7 @@ from momlint.source.decoding import Text
 from momlint.source.values import Scalar
 
 #: This version drops ZooKeeper, and replaces ``extraConfig`` with ``overrideConfiguration``.
-_KRAFT_ONLY: Final = 32
+KRAFT_ONLY: Final = 32
 #: The chart's init container replaces this text with the name of the pod.
 _OWN_HOST: Final = "advertised-address-placeholder"
 _VARIABLE_PREFIX: Final = "KAFKA_CFG_"
@@ -57,7 +57,7 @@ class PoolSettings:
 
     def __init__(self, values: ChartValues, name: str) -> None:
         self._values, self.name = values, name
-        self._has_kraft = values.major >= _KRAFT_ONLY or values.is_on("kraft.enabled")
+        self._has_kraft = values.major >= KRAFT_ONLY or values.is_on("kraft.enabled")
         self.replicas = values.number(f"{name}.replicaCount") if self._has_kraft or name == "broker" else 0
         self.is_broker = name == "broker" or not values.is_on("controller.controllerOnly")
 
@@ -176,7 +176,7 @@ class PoolSettings:
 
     def _overrides(self) -> Iterator[tuple[str, Scalar]]:
         values = self._values
-        is_current = values.major >= _KRAFT_ONLY
+        is_current = values.major >= KRAFT_ONLY
         keys = ("overrideConfiguration",) if is_current else ("extraConfig", "extraConfigYaml")
         for path in self._paths(*keys, "secretConfig"):
             stated = values.get(path)

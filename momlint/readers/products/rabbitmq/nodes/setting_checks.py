@@ -61,6 +61,7 @@ def refused_settings(config: NodeConfig, plugins: Plugins) -> Iterator[Problem]:
     doubt = _doubt(config)
     files = [file for file in config.files if _is_loaded(config, file) and not file.has_blocks]
     for file in files:
+        yield from (graded(problem, doubt) for problem in file.encoding_problems)
         yield from (graded(_syntax_problem(line), doubt) for line in _invalid_lines(file)[:1])
     settings = {setting.key.value: _written(setting) for file in files for setting in file.settings}
     refused = set()

@@ -21,6 +21,7 @@ from momlint.readers.products.managed import (
 
 _REFERENCE: Final = "rabbitmqClusterReference"
 _NAMED: Final = {"name": "", "vhost": "/"}
+_GRANTED: Final = {"vhost": "", "user": "", "userReference.name": ""}
 #: The strings that the webhook of each kind compares. It treats an omitted queue type and ``classic`` as different.
 _DEFAULTS: Final = {
     "Queue": {**_NAMED, "type": ""},
@@ -31,6 +32,10 @@ _DEFAULTS: Final = {
     "Policy": _NAMED,
     "Shovel": _NAMED,
     "Federation": _NAMED,
+    "OperatorPolicy": _NAMED,
+    "Permission": _GRANTED,
+    "TopicPermission": {**_GRANTED, "permissions.exchange": ""},
+    "User": {},
 }
 
 
@@ -64,11 +69,14 @@ def _object(resource: CustomResource, clusters: Sequence[CustomResource]) -> Man
         fields |= {key: spec_field(resource, key, "false", as_boolean) for key in ("durable", "autoDelete")}
     if resource.kind in ("Queue", "Binding"):
         fields |= argument_fields(value_at(resource.body, "spec.arguments"))
+    if resource.kind == "SuperStream":
+        fields["partitions"] = spec_field(resource, "partitions", "3", as_integer)
+    has_one_user = "user" not in fields or bool(fields["user"].written) != bool(fields["userReference.name"].written)
     name = fields["name"].value if "name" in fields else resource.name.value
     cluster = spec_field(resource, f"{_REFERENCE}.name").written
     secret = spec_field(resource, f"{_REFERENCE}.connectionSecret.name").written
     namespace = spec_field(resource, f"{_REFERENCE}.namespace").written or resource.namespace
-    vhost = fields["name" if resource.kind == "Vhost" else "vhost"]
+    vhost = spec_field(resource, "name" if resource.kind == "Vhost" else "vhost", "/")
     is_quorum = resource.kind == "Queue" and fields["type"].value == "quorum"
     is_transient_quorum = is_quorum and fields["durable"].value == "false"
     return ManagedResource(
@@ -77,7 +85,7 @@ def _object(resource: CustomResource, clusters: Sequence[CustomResource]) -> Man
         fields=fields,
         broker=f"{cluster or secret} {vhost.written}",
         data=_data(named_in(clusters, cluster, namespace)),
-        can_exist=name != "" and bool(cluster) != bool(secret) and not is_transient_quorum,
+        can_exist=name != "" and bool(cluster) != bool(secret) and has_one_user and not is_transient_quorum,
         is_retained=spec_field(resource, "deletionPolicy").value in ("retain", None),
         has_webhook=True,
     )

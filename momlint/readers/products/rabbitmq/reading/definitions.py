@@ -45,6 +45,7 @@ from momlint.readers.products.rabbitmq.reading.durability import declared_durabi
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonInput, JsonObject
 from momlint.readers.products.rabbitmq.syntax.json_syntax import parse_file
 from momlint.readers.products.rabbitmq.syntax.patterns import compile_pattern
+from momlint.readers.products.text import wide_encoding_problems
 from momlint.source.gaps import Effect
 from momlint.source.json_values import JsonTable
 from momlint.source.template_variables import unknown_names
@@ -76,6 +77,8 @@ def replay(broker: BrokerBuilder, inputs: RabbitInputs) -> DefinitionStore:
         else:
             # A node loads a file for the whole broker. A file on its own may be the export of one virtual host.
             check_required_keys(root, is_broker_wide=inputs.vhost is not None or names_vhosts(root))
+            if inputs.vhost is not None:
+                broker.problems += wide_encoding_problems(file, dict(broker.texts)[file.name])
             store.load(root)
     for kept in inputs.kept:
         store.keep(kept)

@@ -6,7 +6,8 @@ import re
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from momlint.readers.products.text import read_text
+from momlint.findings import Problem
+from momlint.readers.products.text import read_text, wide_encoding_problems
 from momlint.source.files import File
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import expand
@@ -43,6 +44,7 @@ class ConfFile(NamedTuple):
     has_include: bool
     #: Whether a template may remove any of its lines.
     has_blocks: bool
+    encoding_problems: list[Problem]
 
 
 def read_conf(path: str, file: File, variables: Mapping[str, str]) -> ConfFile:
@@ -64,4 +66,11 @@ def read_conf(path: str, file: File, variables: Mapping[str, str]) -> ConfFile:
         elif line["key"] or line["invalid"]:
             invalid_lines.append(part(line, "key" if line["key"] else "invalid"))
         has_include |= line["include"] is not None
-    return ConfFile(path, settings, invalid_lines, has_include, _TEMPLATE_BLOCK.search(text.text) is not None)
+    return ConfFile(
+        path=path,
+        settings=settings,
+        invalid_lines=invalid_lines,
+        has_include=has_include,
+        has_blocks=_TEMPLATE_BLOCK.search(text.text) is not None,
+        encoding_problems=wide_encoding_problems(file, text),
+    )

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from momlint.base.versions import Version
 from momlint.readers.formats.kubernetes.model.mappings import is_on
-from momlint.readers.formats.storage import Volume
+from momlint.readers.formats.storage import FixedValues, Volume
 from momlint.source.values import Scalar, Table, walk
 
 
@@ -15,6 +15,7 @@ class FileStore(NamedTuple):
 
     folder: Scalar | None = None
     volumes: tuple[Volume, ...] | None = None
+    fixed_values: FixedValues | None = None
 
 
 def current_file_store(values: Table, at: Scalar) -> FileStore:
@@ -24,9 +25,13 @@ def current_file_store(values: Table, at: Scalar) -> FileStore:
     claim = store.table("pvc")
     is_enabled, has_claim = _switch(store, default=True), _switch(claim, default=True)
     folder = None if is_enabled is False else store.scalar("dir") or at.with_value("/data")
-    if is_enabled is None or has_claim is None or _changes_mounts(values):
+    if is_enabled is None or has_claim is None or _changes(values, "volumeMounts"):
         return FileStore(folder)
-    return FileStore(folder, (_claim(folder, store.at.get("pvc", folder)),) if folder and has_claim else ())
+    if not (folder and has_claim):
+        return FileStore(folder, ())
+    is_patched = claim.get("merge") or claim.get("patch") or _changes(values, "volumeClaimTemplates")
+    fixed = None if is_patched else _fixed_values(claim, at, at.with_value("10Gi"))
+    return FileStore(folder, (_claim(folder, store.at.get("pvc", folder)),), fixed)
 
 
 def legacy_file_store(values: Table, version: Version, at: Scalar) -> FileStore:
@@ -37,7 +42,15 @@ def legacy_file_store(values: Table, version: Version, at: Scalar) -> FileStore:
     if is_enabled is False:
         return FileStore(jetstream.scalar("store_dir"), None if values.get("additionalVolumeMounts") else ())
     folder = store.scalar("storageDirectory") or at.with_value("/data")
-    return FileStore(folder, (_claim(folder, folder),) if is_enabled else None)
+    if not is_enabled:
+        return FileStore(folder)
+    # The default size differs between versions.
+    fixed = None if store.get("existingClaim") else _fixed_values(store, at, None)
+    return FileStore(folder, (_claim(folder, folder),), fixed)
+
+
+def _fixed_values(claim: Table, at: Scalar, default_size: Scalar | None) -> FixedValues:
+    return FixedValues(claim.scalar("size") or default_size, claim.scalar("storageClassName") or at.with_value(""))
 
 
 def _switch(section: Table, *, default: bool) -> bool | None:
@@ -47,10 +60,10 @@ def _switch(section: Table, *, default: bool) -> bool | None:
     return None if value.unset else is_on(section)
 
 
-def _changes_mounts(values: Table) -> bool:
-    """Return whether the values change the mounts of a container through the pod or the StatefulSet."""
+def _changes(values: Table, field: str) -> bool:
+    """Return whether the values change a field through the pod or the StatefulSet."""
     texts = (item for key in ("podTemplate", "statefulSet") for item in walk(values.get(key)))
-    return any("volumeMounts" in path or "volumeMounts" in text.value for path, text in texts)
+    return any(field in path or field in text.value for path, text in texts)
 
 
 def _claim(folder: Scalar, at: Scalar) -> Volume:

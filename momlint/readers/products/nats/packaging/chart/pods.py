@@ -94,6 +94,7 @@ def pods_of(release: NatsRelease, owner: KubernetesObject, problems: list[Proble
         pod.environment = {"POD_NAME": at.with_value(name), "SERVER_NAME": at.with_value(servers.prefix + name)}
         pod.hostname, pod.subdomain = name, servers.headless
         pod.replica_names, pod.volumes = [name], servers.file_store.volumes
+        pod.fixed_values = servers.file_store.fixed_values
         pod.hosts = [f"{name}.{servers.headless}.{owner.namespace}.svc.{servers.domain}"]
         pod.pod_sets = partial(pod_sets, owner, values, servers, labels, is_legacy=release.is_legacy)
         pod.declared = WholeConfiguration() if is_whole else None

@@ -9,6 +9,7 @@ from momlint.model.network.addresses import Address
 from momlint.readers.formats.commands import commands_of
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.model import Service
+from momlint.source.values import walk
 
 
 def start_of(service: Service) -> object:
@@ -45,3 +46,35 @@ def variable_at(service: Service, file: str, address: Address) -> str:
         if value.file == file and value.span.start <= address.at.span.start <= value.span.end:
             return name
     return ""
+
+
+def has_same_start(before: Service, after: Service) -> bool:
+    """Return whether a container keeps its image, its commands and its variables."""
+    is_same = before.container.image == after.container.image and commands_in(before) == commands_in(after)
+    return is_same and not changed_variables(before, after)
+
+
+def asks_for(service: Service, broker: str, variable: str) -> bool:
+    """Return whether a service's definition depends on a broker, or selects a variable of a ConfigMap or Secret."""
+    if service.definition is None:
+        return False
+    for keys, value in walk(service.definition.body):
+        if keys[0] in ("depends_on", "links") and broker in (*keys[1:2], value.value.partition(":")[0]):
+            return True
+        if keys[-2:] == ("env", "name") and value.value == variable:
+            return True
+    dependencies = service.definition.body.get("depends_on")
+    return isinstance(dependencies, dict) and broker in dependencies
+
+
+def unread_sources(service: Service, files: Collection[str]) -> set[str]:
+    """Name the sources of a container's settings that momlint has not read. `files` are those of its project."""
+    sources = set()
+    if not service.environment_known or "*" in service.container.environment:
+        sources.add("variables")
+    if service.definition is not None:
+        for keys, value in walk(service.definition.body):
+            is_unread_file = keys[0] == "env_file" and keys[-1] == "path" and value.path() not in files
+            if is_unread_file or keys[0] == "secrets":
+                sources.add(value.value)
+    return sources
