@@ -22,7 +22,8 @@ from tests.support.budget import examples
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
-CREDITS = ("engines", "solver", "trusted", "confirmed")
+#: The number of queries differs too, because a reduction can let one query follow from another.
+CREDITS = ("engines", "solver", "trusted", "queries", "confirmed")
 
 
 def report_of(run, *options):
