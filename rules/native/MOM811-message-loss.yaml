@@ -27,12 +27,16 @@ verdict:
       refutes: [links]
       doubts: [delivery]
       link: broken
+    checkpoint-policy-differs:
+      unaffected: The topics are still replicated.
 why: >-
   RabbitMQ silently drops these messages if the exchange does not exist or no binding matches their routing key. It also
   drops a message that returns to the same queue through expiry or length limits alone. An alternate exchange receives
   the original routing key, which a direct exchange rarely matches. This was confirmed on RabbitMQ 3.10.8.
   This rule also reports a MirrorMaker connector that writes to its source cluster instead of its target, and an Artemis
   bridge or divert whose messages have a routing type that the target address lacks.
+  It reports a MirrorMaker checkpoint connector whose replication policy differs from that of its source connector.
+  After a failover, consumers then skip or repeat messages.
   It reports an EMQX action whose topic uses `${topic}`, if the rule does not select that field.
   It reports a link or a broker whose size limit is below the limit of the brokers before and after it.
   On AWS, it reports a dead-letter queue whose policy, key or FIFO settings refuse its sender, and a function's failure

@@ -68,6 +68,7 @@ public class KafkaConsole {
             case "write" -> write(address, arguments[0], arguments[1]);
             case "read" -> read(address, arguments[0]);
             case "commit" -> commit(address, arguments[0], arguments[1]);
+            case "positions" -> positions(admin(address), arguments[0]);
             default -> throw new IllegalArgumentException(command);
         };
     }
@@ -160,6 +161,17 @@ public class KafkaConsole {
             consumer.commitSync(Map.of(new TopicPartition(topic, 0), new OffsetAndMetadata(0)));
         }
         return "ok";
+    }
+
+    /** Waits until a group has offsets, and returns their topics. */
+    private static String positions(Admin admin, String group) throws Exception {
+        while (true) {
+            var offsets = admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get();
+            if (!offsets.isEmpty()) {
+                return String.join(" ", offsets.keySet().stream().map(TopicPartition::topic).sorted().toList());
+            }
+            Thread.sleep(200);
+        }
     }
 
     private static List<Integer> ids(String list) {

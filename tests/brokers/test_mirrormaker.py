@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -120,3 +121,63 @@ def test_a_default_replication_factor_on_a_single_server(setting: str) -> None:
         has_arrived = console.attempt(["west:9092 read east.orders"], 2 * STUCK_SECONDS) == ["orders"]
         complaints = console.project.complaints()
     assert (states(text, "east", {"orders": "east.orders"})["orders"] is not State.FAILS) == has_arrived, complaints
+
+
+WORKER = {
+    "bootstrap.servers": "west:9092",
+    "key.converter": "org.apache.kafka.connect.converters.ByteArrayConverter",
+    "value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter",
+    "plugin.discovery": "service_load",
+}
+#: By topic: the naming settings of its source connector and of its checkpoint connector, and its remote name.
+POLICIES = {
+    "alike": ({"replication.policy.class": IDENTITY}, {"replication.policy.class": IDENTITY}, "alike"),
+    "forgotten": ({"replication.policy.class": IDENTITY}, {}, "forgotten"),
+    "separated": ({"replication.policy.separator": "-"}, {}, "east-separated"),
+}
+
+
+def connectors(topic: str) -> list[dict[str, object]]:
+    """Return the source and the checkpoint connector of a topic, which a group of the same name reads."""
+    shared = {
+        "source.cluster.alias": "east",
+        "target.cluster.alias": "west",
+        "source.cluster.bootstrap.servers": "east:9092",
+        "target.cluster.bootstrap.servers": "west:9092",
+        "topics": topic,
+        "groups": topic,
+        "replication.factor": 1,
+        "offset-syncs.topic.replication.factor": 1,
+        "checkpoints.topic.replication.factor": 1,
+        "replication.policy.internal.topic.separator.enabled": "false",
+        "emit.checkpoints.interval.seconds": 1,
+        "sync.group.offsets.enabled": "true",
+        "sync.group.offsets.interval.seconds": 1,
+    }
+    return [
+        {"name": f"{topic}-{kind}", "connector.class": f"Mirror{kind}Connector", **shared, **naming}
+        for kind, naming in zip(("Source", "Checkpoint"), POLICIES[topic], strict=False)
+    ]
+
+
+def test_checkpoints_name_topics_by_their_own_policy() -> None:
+    configs = [WORKER | {"offset.storage.file.filename": "/tmp/offsets"}]
+    for topic in POLICIES:
+        configs += connectors(topic)
+    files = {}
+    for number, config in enumerate(configs):
+        files[f"/{number}.properties"] = "".join(f"{key}={value}\n" for key, value in config.items())
+    with running(CLUSTERS | MIRROR) as console:
+        for topic in POLICIES:
+            console.require(f"east:9092 {command}" for command in (f"create {topic} 1 1", f"write {topic} {topic}"))
+            # Kafka refuses the offsets of a missing topic, so an empty one shows where they go.
+            console.require([f"east:9092 commit {topic} {topic}", f"west:9092 create east.{topic} 1 1"])
+        program = JavaProgram(Path(__file__).with_name("ConnectMain.java"), "mirrormaker")
+        console.project.run("mirror", Launch(program, tuple(files), files=files))
+        assert console.ask(f"west:9092 read {remote}" for _, _, remote in POLICIES.values()) == [*POLICIES]
+        positions = console.ask(f"west:9092 positions {topic}" for topic in POLICIES)
+    assert positions == ["alike", "east.forgotten", "east.separated"]
+    for (topic, (_, _, remote)), position in zip(POLICIES.items(), positions, strict=True):
+        write({"connectors.json": json.dumps(connectors(topic))})
+        reasons = [finding.reason for finding in check("connectors.json").findings]
+        assert reasons == ([] if position == remote else ["checkpoint-policy-differs"])

@@ -10,6 +10,7 @@ from momlint.base.phrasing import phrase
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
+from momlint.readers.products.kafka.mirrors.checkpoints import check_checkpoints
 from momlint.readers.products.kafka.mirrors.connect_api import ConnectConnector
 from momlint.readers.products.kafka.mirrors.flows import FlowReader, ListValue
 from momlint.readers.products.kafka.mirrors.hosts import identifiers
@@ -38,7 +39,7 @@ def add_connectors(
     reader = _Reader(broker, context, worker)
     for connector in connectors:
         try:
-            reader.add(connector)
+            reader.add(connector, connectors)
         except Invalid as error:
             broker.problems.append(error.problem)
     reader.flows[:] = [flow._replace(emits=flow.emits or reader.emits) for flow in reader.flows]
@@ -90,7 +91,7 @@ class _Reader(FlowReader):
             self.broker.incomplete(class_.at, message, "declare equivalent `links` in a topology file")
         return name == "MirrorSource"
 
-    def add(self, connector: ConnectConnector) -> None:
+    def add(self, connector: ConnectConnector, others: Sequence[ConnectConnector]) -> None:
         """Add the flow of a mirror connector. A stopped or disabled connector adds only its clusters."""
         class_ = connector.config.scalar("connector.class")
         if class_ is None or not self.replicates(connector.config, self.located(class_)):
@@ -111,6 +112,7 @@ class _Reader(FlowReader):
         scalars = connector.config.items()
         self.check_interceptors((key, self.located(scalar)) for key, scalar in scalars if isinstance(scalar, Scalar))
         self.check_worker(flow, sources, targets, at)
+        check_checkpoints(self.broker, connector.config, others)
         protocols = (self.value(flow, f"{end}.cluster.security.protocol") for end in _SERVERS)
         is_tls = all(protocol is not None and "SSL" in protocol.text.upper() for protocol in protocols)
         if read := self.read_flow(flow, source, target, at, is_tls=is_tls):

@@ -38,7 +38,7 @@ from momlint.source.gaps import Effect, Gap
 from momlint.source.template_variables import unknown_names
 
 _IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")
-_DEFAULT: Final = "DefaultReplicationPolicy"
+DEFAULT_POLICY: Final = "DefaultReplicationPolicy"
 #: A config provider reference: ``${provider:path:key}`` or ``${provider:key}``.
 _PROVIDER: Final = re.compile(r"\$\{([\w-]+):(?:([^{}:]*):)?([^{}:]+)\}")
 _SERVER_PLACEHOLDER: Final = re.compile(r"<|[A-Z][A-Z0-9_]+$")
@@ -277,7 +277,7 @@ class FlowReader(ABC):
         name = self.policy(flow)
         if name in _IDENTITY:
             return "", None
-        if policy is not None and name not in ("", _DEFAULT):
+        if policy is not None and name not in ("", DEFAULT_POLICY):
             message = phrase("unknown-replication-policy", name=name[:80])
             self.broker.incomplete(policy.at, message, DECLARE_LINKS)
             return None

@@ -14,6 +14,7 @@ from momlint.readers.formats.model import Service
 from momlint.readers.formats.resource_sets import ResourceSet
 from momlint.readers.formats.resources import Attribute, Attributes, Resource, references_in
 from momlint.readers.formats.strings import LocatedString
+from momlint.readers.products.kafka.mirrors.checkpoints import is_checkpoint_connector
 from momlint.readers.products.kafka.packaging.managed_clusters import aiven_server, is_managed
 from momlint.source.values import Scalar, Table, folder_of, table_of
 
@@ -44,11 +45,13 @@ def read(module: ResourceSet) -> None:
     connectors = map(_connector, module.of_type("aws_mskconnect_connector"))
     flows = (_flow(flow, module) for flow in module.of_type("aiven_mirrormaker_replication_flow"))
     mirrors = [mirror for mirror in (*connectors, *flows) if _may_replicate(mirror.configs[0])]
+    certain = (mirror.configs[0] for mirror in mirrors if not mirror.resource.doubt)
+    checkpoints = [config for config in certain if config and is_checkpoint_connector(config)]
     for mirror in mirrors:
         if mirror.resource.doubt:
             module.project.problems.append(mirror.resource.doubt)
         else:
-            _add_worker(mirror, module)
+            _add_worker(mirror, module, checkpoints)
     servers = [server for mirror in mirrors for server in _servers(mirror)]
     # Two mirrors may form a loop through a cluster that one names by its attribute, and the other by its host.
     if len(mirrors) > 1 and any(is_managed(server.value) for server in servers):
@@ -70,11 +73,14 @@ def _servers(mirror: _Mirror) -> Iterator[Scalar]:
         yield mirror.worker
 
 
-def _add_worker(mirror: _Mirror, module: ResourceSet) -> None:
+def _add_worker(mirror: _Mirror, module: ResourceSet, checkpoints: Sequence[Table]) -> None:
+    """Add the worker of a mirror. It also gets the module's checkpoint connectors, to compare their policies."""
     at, services = mirror.resource.name, module.project.services
     name = at.with_value(reserve(at.value, {service.name for service in services}))
     requests = []
-    for suffix, config in zip(("", " heartbeats"), mirror.configs, strict=False):
+    configs = dict(zip(("", " heartbeats"), mirror.configs, strict=False))
+    configs.update((f" checkpoints {number}", config) for number, config in enumerate(checkpoints))
+    for suffix, config in configs.items():
         path = (at.with_value("connectors"), name.with_value(name.value + suffix), at.with_value("config"))
         requests.append(ApiRequest("PUT", path, config, at))
     environment = {"CONNECT_BOOTSTRAP_SERVERS": mirror.worker.sourced()} if mirror.worker else {}

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.containers import ApiRequest
@@ -45,6 +46,7 @@ def read(cluster: KubernetesCluster) -> None:
     for resource in cluster.of_kind("KafkaConnector"):
         with cluster.reading(resource):
             _add(cluster, _connector(resource, cluster))
+    _share_checkpoints([pod for pod in cluster.pods if pod.owner.kind == "KafkaConnector"])
     for resource in cluster.of_kind("KafkaMirrorMaker"):
         with cluster.reading(resource):
             if resource.spec.string("replicas") != "0":
@@ -88,9 +90,7 @@ def _worker(resource: KubernetesObject, spec: Table) -> Pod:
 
 def _connector(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:
     """Return a worker for a ``KafkaConnector``, with the settings of the ``KafkaConnect`` that its label names."""
-    labels = resource.body.table("metadata").table("labels")
-    name = next((labels.string(key) for key in labels if key.endswith("/cluster")), "")
-    connect = cluster.find("KafkaConnect", name, resource.namespace)
+    connect = cluster.find("KafkaConnect", _connect_name(resource), resource.namespace)
     worker = Table() if connect is None else connect.spec
     pod = _worker(resource, worker)
     if servers := worker.table("config").scalar("producer.bootstrap.servers") or worker.scalar("bootstrapServers"):
@@ -128,11 +128,40 @@ def _mirror(mirror: Table, pod: Pod, cluster: KubernetesCluster) -> Iterator[Api
     ]
     _add_limits(config, cluster, pod.owner, target.string("bootstrapServers"), workers)
     yield from _requests(at.with_value(f"{source.string('alias')}->{target.string('alias')}"), config, connector, spec)
+    if mirror.get("checkpointConnector") is not None:
+        yield from _checkpoints(mirror, source, target, spec)
     # The resource lists all its connectors, so a missing one is known to emit no heartbeats.
     heartbeats, class_ = mirror.table("heartbeatConnector"), at.with_value("MirrorHeartbeatConnector")
     fields = {"connector.class": class_, "emit.heartbeats.enabled": at.with_value(str("heartbeatConnector" in mirror))}
     name = at.with_value(f"{source.string('alias')} heartbeats")
     yield from _requests(name, overlaid(table_of(**fields), heartbeats.table("config")), heartbeats, spec)
+
+
+def _checkpoints(mirror: Table, source: Table, target: Table, worker: Table) -> Iterator[ApiRequest]:
+    """Yield the calls for the checkpoint connector of a mirror. It inherits no setting of the source connector."""
+    at, connector = mirror.at["checkpointConnector"], mirror.table("checkpointConnector")
+    class_ = table_of(**{"connector.class": at.with_value("MirrorCheckpointConnector")})
+    config = overlaid(_end("source", source), _end("target", target), connector.table("config"), class_)
+    name = at.with_value(f"{source.string('alias')}->{target.string('alias')} checkpoints")
+    yield from _requests(name, config, connector, worker)
+
+
+def _share_checkpoints(pods: Sequence[Pod]) -> None:
+    """Show the worker of each ``KafkaConnector`` the checkpoint connectors of its Connect cluster."""
+    checkpoints: dict[tuple[str, str], list[ApiRequest]] = defaultdict(list)
+    others = []
+    for pod in pods:
+        if "MirrorCheckpoint" in pod.owner.spec.string("class"):
+            checkpoints[pod.owner.namespace, _connect_name(pod.owner)] += pod.requests
+        else:
+            others.append(pod)
+    for pod in others:
+        pod.requests += checkpoints[pod.owner.namespace, _connect_name(pod.owner)]
+
+
+def _connect_name(resource: KubernetesObject) -> str:
+    labels = resource.body.table("metadata").table("labels")
+    return next((labels.string(key) for key in labels if key.endswith("/cluster")), "")
 
 
 def _add_rights(config: Table, end: str, rights: Table | None) -> None:
