@@ -78,7 +78,7 @@ def why_with_clients(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
     if sender is not None:
         conditions = _sending(query, topics, sender)
         answer = answer._replace(chains=[_chain(query, sender.client, sender.node, sender, conditions), *answer.chains])
-        if fault := _sending_fault(query, answer, conditions):
+        if fault := _failed_start(sender) or _sending_fault(query, answer, conditions):
             faults.append((sender, fault, "cannot send it"))
     if receiver is not None:
         reception = _reception(topics, receiver, reach)
@@ -87,7 +87,9 @@ def why_with_clients(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
         answer = answer._replace(
             chains=[*answer.chains, _chain(query, receiver.node, receiver.client, receiver, conditions)]
         )
-        if answer.success and reception is not None:
+        if answer.success and (fault := _failed_start(receiver)):
+            faults.append((receiver, fault, "cannot get it"))
+        elif answer.success and reception is not None:
             if reception.outcome == "refused" and reception.fault is not None:
                 faults.append((receiver, reception.fault, "cannot get it"))
             if reception.outcome == "may-get" and reception.copy.certain and not faults:
@@ -110,10 +112,12 @@ def trace_with_clients(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer
     hops = [hop for hop in query.topology.client_hops if hop is not query.sender] if receiver is None else [receiver]
     if sender is not None:
         conditions = _sending(query, topics, sender)
-        if fault := _sending_fault(query, answer, conditions):
+        if fault := _failed_start(sender) or _sending_fault(query, answer, conditions):
             nothing: dict[str, object] = {key: [] for key in _OF_COPIES if key in answer.data}
             unsent = answer._replace(data=answer.data | nothing | {"loops": False})
             return _stopped(query, unsent, sender, fault, "cannot send it")
+    if receiver is not None and answer.success and (fault := _failed_start(receiver)):
+        return _stopped(query, answer, receiver, fault, "cannot get it")
     if query.arguments.topic is None:
         answer, has_arrived = _with_topics(query, answer, topics, hops, reach)
     else:
@@ -219,6 +223,11 @@ def _sending(query: FlowQuery, topics: ClientTopics, sender: ClientHop) -> Seque
 
 def _reception(topics: ClientTopics, receiver: ClientHop, reach: MessageReach) -> Reception | None:
     return next(iter(receptions(topics, [receiver], reach.copies)), None)
+
+
+def _failed_start(hop: ClientHop) -> ClientCondition | None:
+    """Return why a client's broker does not start, if it does not."""
+    return hop.start if hop.start is not None and hop.start.standing is Standing.BROKEN else None
 
 
 def _sending_fault(

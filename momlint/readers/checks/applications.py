@@ -35,7 +35,7 @@ from momlint.readers.checks.client_addresses import Attempt, are_fixed, dialled_
 from momlint.readers.checks.hops.advertising import with_advertised
 from momlint.readers.checks.hops.clients import blaming_port, judge_client
 from momlint.readers.checks.hops.remote import Remotes
-from momlint.readers.checks.hops.starting import start_of
+from momlint.readers.checks.hops.starting import start_for_clients
 from momlint.readers.checks.misspelt_names import with_near_misses
 
 _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
@@ -177,7 +177,7 @@ class _Judge:
     def _with_account(self, hop: ClientHop, session: ClientSession, account: Account) -> ClientHop:
         queues = self._network.peers.manifest.client_queues.get(hop.client, ())
         required = (ApplicationUse("queue", queue, session.at, "reads") for queue in queues)
-        start = start_of(self._remotes.running(account.node), self._network.outcomes)
+        start = start_for_clients(self._remotes.running(account.node), self._network.outcomes)
         return hop._replace(
             node=account.node,
             user=account.user,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from momlint.findings import Problem
@@ -39,6 +39,18 @@ def start_of(brokers: Iterable[Broker], outcomes: Outcomes) -> ConditionOutcome 
     own = (outcome for broker in brokers for outcome in outcomes.get((broker.id, None), ()))
     starts = (outcome for outcome in own if outcome.condition is Condition.START)
     return min(starts, key=lambda outcome: _WORST_FIRST.index(outcome.standing), default=None)
+
+
+def start_for_clients(brokers: Sequence[Broker], outcomes: Outcomes) -> ConditionOutcome | None:
+    """Return `start_of` for the clients of a cluster. It is broken only if no server starts."""
+    start = start_of(brokers, outcomes)
+    if start is None or start.standing is not Standing.BROKEN:
+        return start
+    for broker in brokers:
+        own = start_of([broker], outcomes)
+        if own is None or own.standing is not Standing.BROKEN:
+            return start._replace(standing=Standing.ASSUMED, reason=f"only some servers may start: {start.reason}")
+    return start
 
 
 def _refused(broker: Broker, refusal: Problem) -> ConditionOutcome:
