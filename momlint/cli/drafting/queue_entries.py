@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 
 from momlint.analysers.bridged.suggestions.directions import DEFAULT_EXCHANGE
 from momlint.base.phrasing import listed
 from momlint.cli.drafting.drafts import DraftChecker, DraftedQueue, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
+from momlint.cli.drafting.stream_copies import copy_probes
 from momlint.cli.drafting.survivors import store_keys
 from momlint.lint.working_links import configured_network
 from momlint.model.network.model import NodeId
@@ -33,7 +35,8 @@ def with_bound_queues(draft: Requirements, topologies: Sequence[Topology], trial
     # A Kafka topic has no bindings, so the flow to its cluster already covers it.
     with_bindings = [topology for topology in topologies if topology.syntax != "kafka"]
     keys = store_keys(with_bindings, lambda _cluster, _store: True, trial)
-    probes = [*dict.fromkeys(_probes(keys, draft.entries))]
+    copies = [candidates for topology in with_bindings for candidates in copy_probes(topology)]
+    probes = [*dict.fromkeys(chain(*copies, _probes(keys, draft.entries)))]
     if probes[_MAX_PROBES:]:
         draft = draft.leaving(f"The bindings of {_named(probes[_MAX_PROBES:])}. There are too many to list.")
     working = trial.holding(Requirements(probes[:_MAX_PROBES]))
@@ -41,8 +44,14 @@ def with_bound_queues(draft: Requirements, topologies: Sequence[Topology], trial
     local = (probe for probe in probes[:_MAX_PROBES] if probe.publishers[0] == probe.queues[0][0])
     if unproved := [probe for probe in local if probe.queues not in entered]:
         draft = draft.leaving(f"The delivery to {_named(unproved)}. momlint cannot prove it today.")
+    proved = set(working)
+    if lost_copies := [candidates[0] for candidates in copies if candidates and proved.isdisjoint(candidates)]:
+        draft = draft.leaving(f"A source or mirror of {_named(lost_copies)}. momlint cannot prove it today.")
+    fed = {probe.queues[0] for probe in (*working, *lost_copies, *unproved, *probes[_MAX_PROBES:])}
+    if unfed := sorted({queue for broker, queue in keys.keys() - fed if not keys[broker, queue]}):
+        draft = draft.leaving(f"The delivery to {listed(unfed, _MAX_NAMED)}. No known route leads into it.")
     held = trial.holding(draft._replace(entries=working, restarts=0)) if draft.brokers else working
-    if fragile := [*{*working}.difference(held)]:
+    if fragile := [*proved.difference(held)]:
         draft = draft.leaving(f"The delivery to {_named(fragile)}. It does not survive the failures in `tolerate`.")
     covered = {queue for entry in (*draft.entries, *probes) for queue in entry.queues}
     # `omissions` explains the queues that clients name.

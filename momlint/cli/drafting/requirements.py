@@ -22,6 +22,7 @@ from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.cli.drafting.folding import folded, with_patterns
 from momlint.cli.drafting.omissions import with_omitted_topics
+from momlint.cli.drafting.outages import with_outage_remarks
 from momlint.cli.drafting.queue_entries import with_bound_queues, with_forwarded_queues
 from momlint.cli.drafting.standbys import with_failover
 from momlint.cli.drafting.survivors import with_durability, with_remaining_durability, with_survivors
@@ -225,6 +226,8 @@ def _sections(run: Run, path: str, opened: Opened, deployments: Sequence[Deploym
         drafted = _completed(drafted, opened, trial)
         if not any(part.loaded.content for part in parts):
             drafted = drafted._replace(entries=folded(drafted.entries, brokers))
+            if all(part.bridged for part in parts):
+                drafted = with_outage_remarks(drafted, trial)
         if drafted.text:
             remarks += _verdict(trial.report(drafted))
     elif len(deployments) <= 1:
@@ -272,10 +275,12 @@ def _topics(parts: Sequence[OpenedTopology], *, is_new: bool) -> tuple[Requireme
         working, faults = without_broken_links(part.loaded)
         if faults:
             skipped.add("The flows over links that do not work today.")
-        flows, omitted = _flows(working, taken, is_new=is_new)
+        configuration = part.loaded.configuration
+        static_links = configuration.static_links if isinstance(configuration, Lowered) else None
+        flows, omitted = _flows(working, taken, static_links, is_new=is_new)
         taken.update(flow.key for flow in flows)
         names = [broker.id for broker in part.topology.brokers]
-        flows, omitted = (_publishable(group, names, part.loaded.configuration) for group in (flows, omitted))
+        flows, omitted = (_publishable(group, names, configuration) for group in (flows, omitted))
         for flow in (*flows, *omitted):
             entry = _entry(flow, names, may_label=is_new)
             if SAMPLE.search(entry.text):
@@ -309,7 +314,7 @@ def _publishable(flows: Sequence[SuggestedFlow], names: Sequence[str], configura
 
 
 def _flows(
-    topology: Topology, taken: Collection[str], *, is_new: bool
+    topology: Topology, taken: Collection[str], static_links: Collection[str] | None, *, is_new: bool
 ) -> tuple[list[SuggestedFlow], list[SuggestedFlow]]:
     """Return the flows that work today, and separately those whose key is already in use."""
     if topology.protocol != "relay":
@@ -318,7 +323,7 @@ def _flows(
         flows = [SuggestedFlow(key, routers, routers)] if routers else []
         return flows, []
     try:
-        return (exact_flows(topology), []) if is_new else current_flows(topology, taken)
+        return (exact_flows(topology, static_links), []) if is_new else current_flows(topology, taken, static_links)
     except TooLarge as error:
         advice = "fix its message loops first"
         if topology.has_address_choices:

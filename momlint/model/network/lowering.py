@@ -139,6 +139,12 @@ class Lowered(NamedTuple):
         returning = (link for link in network.all_links() if _returns(link))
         return hosts | {_extra_name(link, peers): hosts.get(link.tail, link.tail) for link in returning}
 
+    @property
+    def static_links(self) -> set[str]:
+        """Return the ids of the links that keep a subscription on behalf of their target."""
+        name_of = self.network.peers.name_of
+        return {f"{name_of(link.owner)}.{link.route.id}" for link in self.network.all_links() if link.route.is_static}
+
     def link_durability(self) -> dict[str, LinkDurability]:
         """Return the durability of each link, by link id."""
         from momlint.model.network.durability import link_durability

@@ -258,6 +258,8 @@ class Route(NamedTuple):
     #: The greatest distance to a subscription, and whether each subscription gets its own copy.
     demand_hops: int | None = None
     per_subscription: bool = False
+    #: Whether the route forwards without demand, because it keeps a subscription on behalf of its target.
+    is_static: bool = False
     #: Whether the receiver gives its subscribers and its routes only the first copy of a message.
     deduplicated: bool = False
     #: The clause that names the assumed version, if the loop prevention depends on it.

@@ -10,12 +10,14 @@ A set of publishers is an integer with one bit per broker.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
+from momlint.analysers.bridged.deliveries.lone_subscribers import lone_verdicts
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
@@ -54,18 +56,20 @@ class SuggestedFlow(NamedTuple):
     is_example: bool = False
 
 
-def exact_flows(topology: Topology) -> list[SuggestedFlow]:
+def exact_flows(topology: Topology, static_links: Collection[str] | None = None) -> list[SuggestedFlow]:
     """Return the flows, each with the exact name on arrival. Their keys may repeat. Raises `TooLarge`."""
-    finder = _Finder(topology, is_exact=True)
+    finder = _Finder(topology, static_links, is_exact=True)
     return _with_demand(finder.relay, finder.find())
 
 
-def current_flows(topology: Topology, taken: Iterable[str] = ()) -> tuple[list[SuggestedFlow], list[SuggestedFlow]]:
+def current_flows(
+    topology: Topology, taken: Iterable[str] = (), static_links: Collection[str] | None = None
+) -> tuple[list[SuggestedFlow], list[SuggestedFlow]]:
     """Return the flows with distinct keys that are not `taken`, and the flows that need a key twice. Raises `TooLarge`.
 
     Each pair of brokers that exchanges any message under every pick is in a flow.
     """
-    finder = _Finder(topology, is_exact=False)
+    finder = _Finder(topology, static_links, is_exact=False)
     finder.find()
     used, reserved = set(taken), {flow.key for flow in finder.flows}
     flows: list[SuggestedFlow] = []
@@ -91,12 +95,15 @@ def _with_demand(relay: Relay, flows: list[SuggestedFlow]) -> list[SuggestedFlow
 
 
 class _Finder:
-    """Collects flows. A key adds no flow that a wider key already has."""
+    """Collects flows. A key adds no flow that a wider key already has.
 
-    def __init__(self, topology: Topology, *, is_exact: bool) -> None:
+    `static_links` is None without broker configuration. Otherwise each subscriber must get its flows alone.
+    """
+
+    def __init__(self, topology: Topology, static_links: Collection[str] | None, *, is_exact: bool) -> None:
         self.flows: list[SuggestedFlow] = []
         self.relay = relay = relay_of(replace(topology, topics=[], partial_topics=True))
-        self._is_exact = is_exact
+        self._is_exact, self._static_links = is_exact, static_links
         self._brokers = tuple(broker for broker, owner in enumerate(relay.owners) if broker == owner)
         self._everyone = bit_set(self._brokers)
         self._sets = TopicSets(relay.language)
@@ -138,7 +145,11 @@ class _Finder:
             # Where links forward on demand, the subscribers of the flow change the topology.
             follower = None if self.relay.has_demand_links else self._follower
             lost: dict[int, int] = defaultdict(int)
-            for verdict in _verdicts(self.relay, self._ways, [requirement_of(self.relay, flow)], follower):
+            requirements = [requirement_of(self.relay, flow)]
+            verdicts = _verdicts(self.relay, self._ways, requirements, follower)
+            if self._static_links is not None and self.relay.has_demand_links:
+                verdicts = chain(verdicts, lone_verdicts(self.relay, requirements, self._static_links))
+            for verdict in verdicts:
                 for (_, subscriber), publishers in verdict.undelivered.items():
                     lost[subscriber.broker] |= publishers
             delivering = {broker: self._everyone & ~lost.get(broker, 0) for broker in flow.subscribers}

@@ -52,6 +52,7 @@ def topic_links(connector: NetworkConnector, group: str, remote: End) -> Iterato
                 durability=durability,
                 max_hops=connector.message_ttl,
                 demand_hops=hops,
+                is_static=hops is None,
                 per_subscription=hops is not None and connector.no_conduit is not None,
                 guarantees=frozenset(() if queues.is_empty else (QUEUES,)),
                 unmodelled=ALSO_QUEUES if names_queues else "",

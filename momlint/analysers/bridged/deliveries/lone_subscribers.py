@@ -1,0 +1,102 @@
+"""Checks that each required subscriber of a deployment gets its messages while no other one is connected.
+
+The delivery check lets all subscribers create demand together. In the chain ``a → b → c``, in which a subscription
+travels over one link, a subscriber at ``b`` then draws the messages that ``c`` needs. Without it, ``c`` gets nothing.
+
+A *static* link forwards without a subscriber. The links before it see its subscription one link away, at its target.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
+from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
+from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.solver.cross_check import CrossCheck
+from momlint.analysers.ledger import Ledger
+from momlint.findings import Affected, Draft, Place
+from momlint.model.network.lowering import Lowered
+from momlint.model.topology import LoadedTopology
+
+
+def lone_drafts(
+    outcomes: Outcomes, loaded: LoadedTopology, earlier: Sequence[Draft], ledger: Ledger
+) -> Iterator[Draft]:
+    """Yield one finding for each link that stops a lone subscriber, except for the topics of `earlier` findings."""
+    if not isinstance(loaded.configuration, Lowered):
+        return
+    static_links = loaded.configuration.static_links
+    failed = {topic for draft in earlier if draft.affected for topic in draft.affected.topics}
+    requirements = [entry for entry in requirements_of(outcomes.relay) if entry.topic.name not in failed]
+    by_place: dict[Place, Draft] = {}
+    topics: dict[Place, list[str]] = defaultdict(list)
+    for verdict in lone_verdicts(outcomes.relay, requirements, static_links, outcomes.cross_check):
+        ledger.violate("MOM803", verdict.violated)
+        for draft in requirement_drafts(verdict):
+            by_place.setdefault(draft.place, draft)
+            topics[draft.place] += draft.affected.topics if draft.affected else ()
+    reported = {draft.place for draft in earlier}
+    for place, draft in by_place.items():
+        if place not in reported:
+            help_ = f"{draft.help}; a route must also work while the other subscribers are away"
+            yield replace(draft, help=help_, affected=Affected(tuple(dict.fromkeys(topics[place]))))
+
+
+def lone_verdicts(
+    relay: Relay,
+    requirements: Sequence[Requirement],
+    static_links: Collection[str],
+    cross_check: CrossCheck | None = None,
+) -> Iterator[DeliveryVerdict]:
+    """Yield a verdict for each subscribing broker that loses messages alone. Raises `TooLarge` or `ReplayError`.
+
+    `static_links` holds link ids. The declared ``subscriptions`` still create demand.
+    """
+    if not _may_limit_demand(relay):
+        return
+    relay = _with_static_subscriptions(relay, static_links)
+    others = [need for need in relay.wanted if not need.required]
+    # Without its topics, the check adds no demand of the other subscribers.
+    without_topics = replace(relay.topology, topics=[])
+    for own in _by_subscribing_broker(requirements):
+        needs = [need for requirement in own for need in requirement.needs(relay)]
+        wanted = (*others, *(need._replace(required=False) for need in needs))
+        alone = replace(relay, topology=without_topics, wanted=wanted)
+        verdict = check_requirements(alone, cross_check, requirements=own)
+        if verdict.undelivered:
+            yield replace(verdict, relay=replace(relay, wanted=(*others, *needs)))
+
+
+def _may_limit_demand(relay: Relay) -> bool:
+    """Return whether a message may travel further than a subscription."""
+    longest = len(relay.names) - 1
+    shortest_range = min((arc.demand_hops for arc in relay.arcs if arc.demand_hops is not None), default=longest)
+    return shortest_range < longest and any(arc.max_hops is None or arc.max_hops > shortest_range for arc in relay.arcs)
+
+
+def _with_static_subscriptions(relay: Relay, static_links: Collection[str]) -> Relay:
+    """Return the topology in which each static link follows a subscription at its target."""
+    arcs, wanted = list(relay.arcs), list(relay.wanted)
+    for number, arc in enumerate(relay.arcs):
+        link = relay.topology.links[arc.link].id
+        if link in static_links:
+            arcs[number] = arc._replace(demand_hops=len(relay.names))
+            wanted += (Need(arc.head, entry.pattern, link, entry.place) for entry in arc.entries if not entry.deny)
+    return replace(relay, arcs=tuple(arcs), wanted=tuple(wanted))
+
+
+def _by_subscribing_broker(requirements: Sequence[Requirement]) -> Collection[list[Requirement]]:
+    """Divide the routes between brokers by the subscriber's broker."""
+    divided: dict[int, list[Requirement]] = defaultdict(list)
+    for requirement in map(Requirement.with_picks, requirements):
+        at_broker: dict[int, list[Subscriber]] = defaultdict(list)
+        for subscriber in requirement.subscribers:
+            at_broker[subscriber.broker].append(subscriber._replace(client=None))
+        for broker, subscribers in at_broker.items():
+            divided[broker].append(Requirement(requirement.topic, requirement.publishers, tuple(subscribers), never=()))
+    return divided.values()
