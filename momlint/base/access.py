@@ -183,6 +183,8 @@ class Access:
         self.most = most
         self._root = None if root is None else real_path(root)
         self._others: Sequence[Access] = ()
+        #: The real roots of the other inputs that are read together with this one.
+        self._input_roots: tuple[str, ...] = ()
         self._looked_at = 0
         self._identities: dict[str, str] = {}
         self.contents: Mapping[str, bytes] = {}
@@ -204,7 +206,7 @@ class Access:
         """Return a copy that reads `contents`, keyed by real path, instead of those files on disk."""
         access = Access(self._root, self.most)
         access.contents, access._others, access.excludes = contents, self._others, self.excludes
-        access.kept = self.kept
+        access.kept, access._input_roots = self.kept, self._input_roots
         return access
 
     def with_roots(self, roots: Sequence[str]) -> Access:
@@ -213,12 +215,21 @@ class Access:
         access._others = [*self._others, *map(Access, roots)]
         return access
 
+    def with_input_roots(self, roots: Sequence[str]) -> Access:
+        """Return a copy for further inputs below `roots`. Each keeps the root that it has when it is read alone."""
+        access = self.with_roots(roots)
+        access._input_roots = (*self._input_roots, *map(real_path, roots))
+        return access
+
     def root_for(self, file: str) -> str:
         """Return the root folder as it is spelt in the path of `file`, which may contain symbolic links."""
         folder = os.path.dirname(os.path.abspath(file))
-        while real_path(folder) != self._root:
+        input_root = None
+        while (real := real_path(folder)) != self._root:
+            if input_root is None and real in self._input_roots:
+                input_root = folder
             if folder == os.path.dirname(folder):
-                return self._root or folder
+                return input_root or self._root or folder
             folder = os.path.dirname(folder)
         return folder
 
@@ -231,12 +242,12 @@ class Access:
         """Return a copy without cached paths, because a file may have become a symbolic link."""
         access = Access(None, self.most)
         access._root, access._others = self._root, [other.anew() for other in self._others]
-        access.excludes = self.excludes
+        access.excludes, access._input_roots = self.excludes, self._input_roots
         return access
 
     def settings(self) -> tuple[object, ...]:
         """Return everything that decides what it may read."""
-        return self._root, self.most, self._others, self.contents, self.excludes, self.kept
+        return self._root, self.most, self._others, self._input_roots, self.contents, self.excludes, self.kept
 
     def content_instead(self, file: str) -> bytes | None:
         """Return the in-memory replacement for a file, or None if there is none."""

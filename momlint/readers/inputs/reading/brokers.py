@@ -89,7 +89,7 @@ def _env_file(folder: str, root: str) -> str | None:
 
 def access_to(files: Sequence[str], workspace: Workspace) -> Access:
     """Return the read permissions for packaging files that are read together."""
-    access = workspace.access(files[0]).with_roots([*dict.fromkeys(map(workspace.root_of, files))][1:])
+    access = workspace.access(files[0]).with_input_roots([*dict.fromkeys(map(workspace.root_of, files))][1:])
     access.excludes = workspace.excludes
     access.kept = workspace.kept
     return access
