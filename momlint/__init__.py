@@ -1,6 +1,6 @@
 """A linter for networks of message brokers.
 
-`check` and `check_text` are the Python API (see docs/python.md). Modules are imported on first use.
+`check`, `check_text` and `inventory` are the Python API (see docs/python.md). Modules are imported on first use.
 """
 
 from momlint.compat import moved as _moved
@@ -13,7 +13,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-    from momlint.api import check, check_text
+    from momlint.api import check, check_text, inventory
     from momlint.base.errors import MomlintError, UsageError
     from momlint.findings import Finding, Position, Related, Report, Severity, Span, Summary, Witness
     from momlint.findings.verdict import (
@@ -55,11 +55,12 @@ __all__ = [
     "__version__",
     "check",
     "check_text",
+    "inventory",
 ]
 
 #: The modules of the exported names that are not in `momlint.findings`.
 _ELSEWHERE = {
-    **dict.fromkeys(("check", "check_text"), "api"),
+    **dict.fromkeys(("check", "check_text", "inventory"), "api"),
     **dict.fromkeys(("MomlintError", "UsageError"), "base.errors"),
     **dict.fromkeys(
         ("Verdict", "Status", "State", "Property", "PropertyState", "RequirementState"), "findings.verdict"

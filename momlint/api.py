@@ -1,4 +1,4 @@
-"""Provides the Python API: `check` and `check_text` run a check and return its report."""
+"""Provides the Python API: `check` and `check_text` return a report, and `inventory` returns Spark tables."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, TypeAlias
 
 if TYPE_CHECKING:
+    from pyspark.sql import DataFrame, SparkSession
+
     from momlint.findings import Report
     from momlint.run.arguments import Arguments
 
@@ -30,6 +32,7 @@ def check(  # noqa: PLR0913  one keyword for each command-line option
     render: bool | None = None,
     values: Path | Iterable[Path] = (),
     base: str | None = None,
+    spark: SparkSession | None = None,
 ) -> Report:
     """Check files, folders and globs like ``momlint check``, and return the report. Print nothing.
 
@@ -45,18 +48,14 @@ def check(  # noqa: PLR0913  one keyword for each command-line option
     `base` is the Git revision that runs now, like ``--base``. Reading it changes the current folder for a while, so no
     other thread may depend on that folder.
 
+    `spark` runs the check on that session, like ``--runner spark``. The session stays open and keeps its settings.
+
     Unreadable files are listed in `Report.failures`. Raise `momlint.UsageError` for invalid arguments or configuration.
     """
-    # The API never reads standard input, so "-" is a file name.
-    words = [f"./{word}" if word == "-" else word for word in _paths(paths)]
     from momlint.run.checking import Run
 
-    if not words:
-        from momlint.base.errors import UsageError
-
-        raise UsageError("no paths to check; name files, folders or globs")
     arguments = _arguments(
-        paths=words,
+        paths=_inputs(paths),
         select=select,
         ignore=ignore,
         exclude=exclude,
@@ -68,7 +67,62 @@ def check(  # noqa: PLR0913  one keyword for each command-line option
         root=root,
     )
     arguments = arguments._replace(protocol=protocol, var=_assignments(variables), render=render, values=_paths(values))
-    return Run(arguments._replace(base=base)).check()
+    arguments = arguments._replace(base=base, runner=None if spark is None else "spark")
+    return Run(arguments, spark=spark).check()
+
+
+def inventory(
+    paths: Path | Iterable[Path],
+    *,
+    spark: SparkSession,
+    select: Iterable[str] = (),
+    ignore: Iterable[str] = (),
+    exclude: Iterable[str] = (),
+    engine: str | None = None,
+    timeout: float | None = None,
+    config: Path | None = None,
+    root: Path | None = None,
+    variables: Mapping[str, str] | None = None,
+    render: bool | None = None,
+    values: Path | Iterable[Path] = (),
+) -> dict[str, DataFrame]:
+    """Check the inputs on `spark`, and return the tables of ``momlint fleet inventory`` by name.
+
+    The rows stay cached on the executors' disks. The options are those of `check`. Raise `momlint.UsageError` for
+    invalid arguments, and for a missing or unreadable input, which the tables would not show.
+    """
+    from momlint.base.errors import UsageError
+    from momlint.run.checking import inventory_run
+    from momlint.run.workers.choose import on_spark
+    from momlint.run.workers.guard import ShardLimits
+    from momlint.run.workers.inventory import SparkInventory
+
+    # A session that momlint starts would end before the caller reads the tables.
+    if not hasattr(spark, "range"):
+        raise UsageError(f"`spark` must be a SparkSession, not {type(spark).__name__}")
+    arguments = _arguments(
+        paths=_inputs(paths),
+        select=select,
+        ignore=ignore,
+        exclude=exclude,
+        engine=engine,
+        timeout=timeout,
+        jobs=None,
+        config=config,
+        baseline=None,
+        root=root,
+    )
+    run = inventory_run(arguments._replace(var=_assignments(variables), render=render, values=_paths(values)))
+    with run.reading():
+        units = run.units()
+    if run.failures:
+        raise UsageError(*run.failures)
+    with on_spark(spark, ShardLimits(), lambda _: None) as runner:
+        taken = SparkInventory(runner, units, run.options)
+        if taken.failures:
+            taken.release()
+            raise UsageError(*taken.failures)
+        return runner.watched(taken.tables, 1)
 
 
 def check_text(
@@ -141,6 +195,17 @@ def _arguments(
 def _words(words: Iterable[str]) -> list[str]:
     """Convert strings to a list, treating a single string as one item."""
     return [words] if isinstance(words, str) else list(words)
+
+
+def _inputs(paths: Path | Iterable[Path]) -> list[str]:
+    """Return the paths to check. Raise `UsageError` if there are none."""
+    from momlint.base.errors import UsageError
+
+    # The API never reads standard input, so "-" is a file name.
+    inputs = [f"./{path}" if path == "-" else path for path in _paths(paths)]
+    if not inputs:
+        raise UsageError("no paths to check; name files, folders or globs")
+    return inputs
 
 
 def _paths(paths: Path | Iterable[Path]) -> list[str]:

@@ -40,6 +40,8 @@ from momlint.run.options import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
+    from pyspark.sql import SparkSession
+
     from momlint.comparison.comparing import BaseComparison
     from momlint.findings import Finding, Report
     from momlint.lint import FileResult, Options
@@ -58,7 +60,8 @@ class Run:
     """The settings and inputs of one run. The constructor raises `UsageError` for invalid arguments.
 
     `note` receives remarks for the user. `failures` describes the paths that could not be found or read. With a
-    `cache`, ``--changed`` need not read the deployments to find that none of them is affected.
+    `cache`, ``--changed`` need not read the deployments to find that none of them is affected. `spark` is the
+    session for ``--runner spark``.
     """
 
     def __init__(
@@ -67,6 +70,7 @@ class Run:
         note: Callable[[str], None] = _discard,
         settings: Config | None = None,
         cache: RunCache | None = None,
+        spark: SparkSession | None = None,
     ) -> None:
         from momlint.analysers.catalogue import rule_names
 
@@ -80,6 +84,8 @@ class Run:
         self.settings = settings or config_of(arguments)
         self.options = build_options(arguments, self.settings, rule_names())
         self._runner = runner_options_of(arguments, self.options.jobs)
+        if self._runner is not None:
+            self._runner = replace(self._runner, session=spark)
         self._note = note
         self._cache = ReadCache()
         self._results = cache
@@ -346,6 +352,11 @@ def _hidden_folders(files: list[str]) -> list[str]:
             if name.startswith(".") and name != os.pardir:
                 folders.add(parent)
     return sorted(folders)
+
+
+def inventory_run(arguments: Arguments, note: Callable[[str], None] = _discard) -> Run:
+    """Return the run for an inventory, which lists every finding, also those that a baseline hides."""
+    return Run(arguments, note, config_of(arguments)._replace(baseline=None, jobs=None))
 
 
 def all_findings(

@@ -156,7 +156,12 @@ def inventory(
         str, typer.Option("--output", "-o", metavar="DIR", help="The output folder, or a URL that Spark can write to.")
     ],
     paths: FilePaths = None,
-    spark: Annotated[str, typer.Option(metavar="MASTER", help="The Spark master to run on.")] = "local[*]",
+    spark: Annotated[
+        str | None,
+        typer.Option(
+            metavar="MASTER", help="The Spark master. The default is the active or submitted one, or local[*]."
+        ),
+    ] = None,
     spark_conf: SparkConf = None,
     shard_seconds: ShardSeconds = None,
     force: Annotated[bool, typer.Option("--force", help="Overwrite existing tables.")] = False,

@@ -10,15 +10,15 @@ from momlint.cli.console import Progress, complain
 from momlint.cli.outputs import note_printer
 from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
-from momlint.run.checking import Run
-from momlint.run.options import config_of, settings_of
+from momlint.run.checking import inventory_run
+from momlint.run.options import settings_of
 from momlint.run.reading import ReadingOptions
 
 
 def inventory(
     paths: Sequence[str],
     output: str,
-    master: str,
+    master: str | None,
     conf: Sequence[str],
     seconds: float | None,
     force: bool,
@@ -34,8 +34,7 @@ def inventory(
         raise UsageError("an inventory cannot read standard input; name files or folders")
     check_output(output, force)
     arguments = Arguments(paths, quiet=quiet, **reading._asdict())
-    # An inventory lists every finding, also those that a baseline hides.
-    run = Run(arguments, note_printer(arguments), config_of(arguments)._replace(baseline=None, jobs=None))
+    run = inventory_run(arguments, note_printer(arguments))
     with run.reading():
         units = run.units()
     failures = run.failures

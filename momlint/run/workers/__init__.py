@@ -13,7 +13,8 @@ pyspark.
 - Large topologies are split by destination, because a path uses only one destination's routes. Splitting by rule would
   repeat shared analysis. Root causes are found after the parts are merged.
 - Spark is called outside the main thread, so Ctrl-C works promptly.
-- Workers record their shards in a Spark accumulator, so that the results hold no hosts or times.
+- `existing_spark` finds the user's Spark, and `session` starts one if there is none. Tasks use only the DataFrame API,
+  because Spark Connect has no broadcasts or accumulators.
 - Workers read files directly, because Spark's `binaryFile` is slower. Results return as Arrow columns.
 - Grouping sees only a `BrokerOutline`, in every runner. A whole broker cannot travel as columns, because it holds
   functions and open file systems. Each file is therefore read twice.

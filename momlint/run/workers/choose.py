@@ -22,6 +22,8 @@ from momlint.run.workers.session import master_url
 from momlint.run.workers.work import Fetch, Runner
 
 if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
     from momlint.analysers.routed.recovery.parquet import Fetched
     from momlint.run.workers.spark import OnSpark
 
@@ -45,6 +47,8 @@ class RunnerOptions:
     seconds: float | None = None
     memory: int | None = None
     conf: Mapping[str, str] = field(default_factory=dict)
+    #: The session that a caller of the Python API has passed.
+    session: SparkSession | None = None
 
 
 class RunnerChoice(NamedTuple):
@@ -82,7 +86,7 @@ def choose(
     files = counted(sum(map(file_count, paths)), "file")
     amount = f"{files}, about {_rounded(work)} s of work"
     if kind == "spark":
-        spark = on_spark(options.master or "local[*]", limits, say, options.conf, note)
+        spark = on_spark(options.master or options.session, limits, say, options.conf, note)
         return RunnerChoice(spark, f"{files}: Spark, as requested", limits, spark.fetch)
     pool, reason = Processes(jobs, limits, say), f"{amount}: {_pool(jobs)}"
     if kind == "process":
@@ -111,20 +115,20 @@ def _fetch(options: RunnerOptions, limits: ShardLimits, say: Callable[[str], Non
 
 
 def on_spark(
-    master: str,
+    spark: str | SparkSession | None,
     limits: ShardLimits,
     say: Callable[[str], None],
     conf: Mapping[str, str] | None = None,
     note: Callable[[str], None] = lambda _: None,
 ) -> OnSpark:
-    """Return a Spark runner for `master`. Raise `UsageError` if the `spark` extra is not installed."""
+    """Return a Spark runner, as `OnSpark` describes. Raise `UsageError` if the `spark` extra is not installed."""
     from momlint.run.workers.session import check_packages
 
     check_packages()
     # Import late, because pyspark and pyarrow are optional.
     from momlint.run.workers.spark import OnSpark
 
-    return OnSpark(master, limits, say, conf, note=note)
+    return OnSpark(spark, limits, say, conf, note=note)
 
 
 def _pool(jobs: int) -> str:

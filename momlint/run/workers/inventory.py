@@ -1,4 +1,4 @@
-"""Export deployments, topologies and findings as Parquet tables for SQL queries.
+"""Export deployments, topologies and findings as DataFrames or Parquet tables for SQL queries.
 
 Each unit yields one row with a list for each table. Spark expands and writes the lists, so no process holds a whole
 table.
@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import reduce
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from momlint.base.errors import UsageError
@@ -50,6 +51,8 @@ from momlint.run.workers.shards import cut
 from momlint.run.workers.work import UnitFault, Work
 
 if TYPE_CHECKING:
+    from pyspark.sql import DataFrame
+
     from momlint.run.workers.spark import OnSpark
 
 
@@ -291,39 +294,67 @@ def write_inventory(
     Return the errors for unreadable files. Raise `UsageError` if Spark cannot write.
     """
     target = output if is_address(output) else os.path.abspath(output)
-    # Every call to Java must go through `watched`, even if it starts no job.
-    frame, shards = runner.watched(partial(_frame, runner, TakeInventory(tuple(paths), options, {})), 1)
-    frames = [frame]
-
-    def failures_and_waiting() -> tuple[list[str], dict[Unit, list[str]]]:
-        failures = frame.where("failure is not null").orderBy("unit").select("failure").collect()
-        waiting = frame.where("size(wanted) > 0").orderBy("unit").select("unit", "wanted").collect()
-        return [row[0] for row in failures], {paths[row[0]]: list(row[1]) for row in waiting}
+    inventory = SparkInventory(runner, paths, options)
 
     def write() -> None:
-        combined = frame if len(frames) == 1 else frame.union(frames[1])
-        for table in TABLES:
-            rows = combined.selectExpr(f"inline({table})")
-            # Two files that include the same file both report its findings.
-            rows = rows.distinct() if table == "findings" else rows
-            rows.write.mode("overwrite" if force else "errorifexists").parquet(f"{target}/{table}")
-        for cached in frames:
-            cached.unpersist()
+        for name, rows in inventory.tables().items():
+            rows.write.mode("overwrite" if force else "errorifexists").parquet(f"{target}/{name}")
 
-    failures, waiting = runner.watched(failures_and_waiting, shards)
-    # Workers cannot read remote recovery tables. Fetch them here, and run the waiting units again.
-    if waiting:
-        fetched = runner.fetch(sorted({address for addresses in waiting.values() for address in addresses}))
-        rest, more_shards = runner.watched(partial(_frame, runner, TakeInventory(tuple(waiting), options, fetched)), 1)
-        frames.append(rest)
-        shards += more_shards
-    runner.watched(write, shards)
-    return failures
+    try:
+        runner.watched(write, inventory.shards)
+    except UsageError:
+        with suppress(UsageError):  # Spark itself may have failed.
+            inventory.release()
+        raise
+    inventory.release()
+    return inventory.failures
 
 
-def _frame(runner: OnSpark, work: TakeInventory) -> tuple[Any, int]:
-    """Return the results as a DataFrame cached on the workers' disks, and the number of shards."""
-    from pyspark import StorageLevel
+class SparkInventory:
+    """Checks units on Spark, and caches their rows on the workers' disks. `failures` describes unreadable files."""
 
-    shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], runner.workers)
-    return runner.frame(work, shards).persist(StorageLevel.DISK_ONLY), len(shards)
+    def __init__(self, runner: OnSpark, paths: Sequence[Unit], options: Options) -> None:
+        self.failures: list[str] = []
+        self.shards = 0
+        self._runner = runner
+        self._frames: list[DataFrame] = []
+        waiting = self._take(TakeInventory(tuple(paths), options, {}))
+        # Workers cannot read remote recovery tables. Fetch them here, and run the waiting units again.
+        if waiting:
+            fetched = runner.fetch(sorted({address for addresses in waiting.values() for address in addresses}))
+            self._take(TakeInventory(tuple(waiting), options, fetched))
+
+    def tables(self) -> dict[str, DataFrame]:
+        """Return each table by its name."""
+        combined = reduce(lambda first, second: first.union(second), self._frames)
+        tables = {name: combined.selectExpr(f"inline({name})") for name in TABLES}
+        # Two files that include the same file both report its findings.
+        tables["findings"] = tables["findings"].distinct()
+        return tables
+
+    def release(self) -> None:
+        """Remove the cached rows."""
+        for frame in self._frames:
+            self._runner.watched(frame.unpersist, 1)
+
+    def _take(self, work: TakeInventory) -> dict[Unit, list[str]]:
+        """Run `work`, and return the URLs of the remote tables that each unit waits for."""
+        from pyspark import StorageLevel
+
+        from momlint.run.workers.worker import SHARD_RUN
+
+        shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], self._runner.workers)
+        self.shards += len(shards)
+
+        def outcomes() -> DataFrame:
+            frame: DataFrame = self._runner.frame(work, shards).persist(StorageLevel.DISK_ONLY)
+            self._frames.append(frame)
+            return frame.select("unit", "failure", "wanted", SHARD_RUN)
+
+        waiting = {}
+        for row in self._runner.collect(outcomes, len(shards)).sort_by("unit").to_pylist():
+            if row["failure"] is not None:
+                self.failures.append(row["failure"])
+            if row["wanted"]:
+                waiting[work.paths[row["unit"]]] = row["wanted"]
+        return waiting

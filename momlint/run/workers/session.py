@@ -17,8 +17,9 @@ import sys
 import tempfile
 import threading
 import time
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
-from typing import IO, TYPE_CHECKING, Any, TypeVar
+from typing import IO, TYPE_CHECKING, Any, Self, TypeVar
 from urllib.parse import urlsplit
 
 from momlint.base.errors import UsageError
@@ -31,6 +32,11 @@ if TYPE_CHECKING:
 
 R = TypeVar("R")
 
+#: The start of the URL of a Spark Connect server.
+CONNECT = "sc://"
+_DEFAULT_PORTS = {"spark": 7077, "sc": 15002}
+#: The minimum major version of Spark.
+SPARK = 4
 #: The minimum Java version for Spark 4.
 JAVA = 17
 #: The first major version of pandas that pyspark does not support.
@@ -42,7 +48,7 @@ _TIMEOUT = 10.0
 #: The timeout for `java -version`, in elapsed seconds.
 _JAVA_SECONDS = 300.0
 #: Seconds for Spark to stop, and then for Java to end.
-_STOP_SECONDS = 15.0
+STOP_SECONDS = 15.0
 #: Seconds that an interrupted start waits for Java.
 _LAUNCH_SECONDS = 45.0
 _INSTALL = install_advice("spark")
@@ -58,19 +64,24 @@ def check_requirements() -> None:
 
 def check_packages() -> None:
     """Raise `UsageError` if pyspark, pandas or pyarrow is missing or has an unsupported version."""
-    from importlib.metadata import PackageNotFoundError, version
-
-    versions = {}
-    for package in ("pyspark", "pandas", "pyarrow"):
-        try:
-            versions[package] = version(package)
-        except PackageNotFoundError:
-            raise UsageError(f"Spark needs the package {package}: {_INSTALL}") from None
+    versions = {package: _version_of(package) for package in ("pyspark", "pandas", "pyarrow")}
+    if int(versions["pyspark"].split(".")[0]) < SPARK:
+        raise UsageError(f"momlint needs Spark {SPARK} or later, but pyspark has version {versions['pyspark']}")
     if int(versions["pandas"].split(".")[0]) >= PANDAS:
         raise UsageError(
             f"pyspark does not work with pandas {versions['pandas']}; install an older version: pip install "
             f"'pandas<{PANDAS}'"
         )
+
+
+def _version_of(package: str) -> str:
+    from importlib import import_module, metadata
+
+    # `spark-submit` and notebooks put their own pyspark on the import path, without its metadata.
+    try:
+        return import_module(package).__version__ if package == "pyspark" else metadata.version(package)
+    except ImportError:
+        raise UsageError(f"Spark needs the package {package}: {_INSTALL}") from None
 
 
 def _check_java() -> None:
@@ -103,12 +114,17 @@ def master_url(master: str) -> str:
             raise UsageError(f"--spark: {master} has no cores to work on; write local[*] or local[2]")
         cores = (os.cpu_count() or 1) if local[1] == "*" else int(local[1])
         return f"local[{cores},{local[2] or ATTEMPTS}]"
-    if re.match(r"(spark://[^/:]|k8s://|yarn$|local-cluster\[\d+,\d+,\d+\]$)", master):
+    if re.match(r"(spark://[^/:]|sc://[^/:;]|k8s://|yarn$|local-cluster\[\d+,\d+,\d+\]$)", master):
         return master
     raise UsageError(
-        f"--spark: `{master}` is not a Spark master: write local[*], local[2], spark://host:7077, yarn or "
-        "k8s://https://host:port"
+        f"--spark: `{without_parameters(master)}` is not a Spark master: write local[*], local[2], spark://host:7077, "
+        "sc://host:15002, yarn or k8s://https://host:port"
     )
+
+
+def without_parameters(url: str) -> str:
+    """Return a Spark Connect URL without its parameters, which may hold a token."""
+    return re.split(r"/?[;?]", url)[0]
 
 
 def is_local(master: str) -> bool:
@@ -117,21 +133,22 @@ def is_local(master: str) -> bool:
 
 
 def _hosts(master: str) -> list[tuple[str, int]]:
-    """Return the hosts and ports of a standalone master and its standbys."""
-    if not master.startswith("spark://"):
+    """Return the hosts and ports of a Spark Connect server, or of a standalone master and its standbys."""
+    scheme, _, addresses = master.partition("://")
+    if scheme not in _DEFAULT_PORTS:
         return []
     hosts = []
-    for part in master.removeprefix("spark://").split(","):
+    for part in addresses.split(","):
         try:
             url = urlsplit(f"//{part}")
-            hosts.append((url.hostname or "", url.port or 7077))
+            hosts.append((url.hostname or "", url.port or _DEFAULT_PORTS[scheme]))
         except ValueError:
             raise UsageError(f"--spark: `{part}` is not a host and port") from None
     return hosts
 
 
-def _check_reachable(master: str) -> None:
-    """Raise `UsageError` if a standalone master is unreachable. Spark itself would wait for minutes."""
+def check_reachable(master: str) -> None:
+    """Raise `UsageError` if a standalone master or a Connect server is unreachable. Spark would wait for minutes."""
     reasons = []
     for host, port in _hosts(master):
         try:
@@ -140,7 +157,7 @@ def _check_reachable(master: str) -> None:
         except OSError as error:
             reasons.append(f"{host}:{port}: {error.strerror or error}")
     if reasons:
-        raise UsageError(f"--spark: cannot connect to {master} ({'; '.join(reasons)}); is the master running?")
+        raise UsageError(f"--spark: cannot connect to {master} ({'; '.join(reasons)}); is it running?")
 
 
 def _on_loopback(master: str) -> bool:
@@ -151,19 +168,44 @@ def _on_loopback(master: str) -> bool:
     return bool(hosts) and all(host == "localhost" or host.startswith("127.") for host, _ in hosts)
 
 
-class SparkDriver:
+class SessionProvider(ABC):
+    """A context manager that provides a `SparkSession`. `master` names it in messages."""
+
+    def __init__(self, master: str, conf: Mapping[str, str] | None) -> None:
+        self.master = master
+        self._conf = dict(conf or {})
+        self._spark: SparkSession | None = None
+
+    @property
+    def spark(self) -> SparkSession:
+        """Return the open Spark session."""
+        assert self._spark is not None
+        return self._spark
+
+    @abstractmethod
+    def __enter__(self) -> Self:
+        """Open the session. Raise `UsageError` if that fails."""
+
+    @abstractmethod
+    def __exit__(self, *_: object) -> None:
+        """Stop what momlint has started."""
+
+    def log_tail(self) -> list[str]:
+        """Return the last lines of Spark's log for an error message, if momlint keeps that log."""
+        return []
+
+
+class SparkDriver(SessionProvider):
     """A context manager for a Spark session and its Java process.
 
     `conf` overrides the default Spark settings. Entering raises `UsageError` if Spark cannot start.
     """
 
     def __init__(self, master: str, conf: Mapping[str, str] | None = None) -> None:
-        self.master = master_url(master)
-        self._conf = dict(conf or {})
+        super().__init__(master_url(master), conf)
         self._log: IO[bytes] | None = None
         self._java: subprocess.Popen[bytes] | None = None
         self._gateway: Any = None
-        self._spark: SparkSession | None = None
         self._launched = threading.Event()
         self._around = contextlib.ExitStack()
         self._scratch: str | None = None
@@ -175,15 +217,9 @@ class SparkDriver:
         assert self._scratch is not None
         return self._scratch
 
-    @property
-    def spark(self) -> SparkSession:
-        """Return the open Spark session."""
-        assert self._spark is not None
-        return self._spark
-
-    def __enter__(self) -> SparkDriver:
+    def __enter__(self) -> Self:
         check_requirements()
-        _check_reachable(self.master)
+        check_reachable(self.master)
         # Stop Java and remove its files on a termination signal too.
         self._around.enter_context(raising_on_termination())
         try:
@@ -253,7 +289,7 @@ class SparkDriver:
             if spark is not None:
                 # Java may have exited or stopped responding. It is killed below.
                 with contextlib.suppress(Exception):
-                    run_in_thread(spark.stop, _STOP_SECONDS)
+                    run_in_thread(spark.stop, STOP_SECONDS)
         finally:
             if java is not None:
                 _stop_finalising(self._gateway)
@@ -281,7 +317,7 @@ def _is_not_from_py4j(record: logging.LogRecord) -> bool:
 def run_in_thread(action: Callable[[], R], seconds: float | None = None) -> R:
     """Run `action` in another thread and return its result. Raise `TimeoutError` after `seconds`.
 
-    All Java calls use this function. Otherwise an interrupt could abort a call and leave its reply for the next call.
+    Java calls use this function. Otherwise an interrupt could abort a call and leave its reply for the next call.
     It also stops Spark from installing its own interrupt handler, which it does only in the main thread.
     """
     result: list[R] = []
@@ -324,7 +360,7 @@ def _end_java(process: subprocess.Popen[bytes], started: bool) -> None:
             process.stdin.close()  # Java exits when its standard input closes
     try:
         # Do not wait for a JVM that is still starting, because it does not read its input yet.
-        process.wait(_STOP_SECONDS if started else 0)
+        process.wait(STOP_SECONDS if started else 0)
     except subprocess.TimeoutExpired:
         process.kill()
         process.wait()

@@ -45,6 +45,7 @@ class Simulate(Work[Packed], Generic[O]):
 
     result_type: ClassVar[type[Any]] = Packed
     sharded_by: ClassVar[str] = "seed"
+    requirements: ClassVar[Mapping[str, str]] = {"simpy": "simpy>=4.1"}
 
     one: Callable[[Any, int], O]
     arguments: Sequence[Any]

@@ -1,16 +1,19 @@
-"""Run shards as Spark tasks and collect their results as Arrow columns."""
+"""Run shards as Spark tasks and collect their results as Arrow columns.
+
+A stage is one ``mapInArrow`` over the numbers of its shards, on classic Spark and on Spark Connect alike.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import os
-import pickle
 import re
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from types import TracebackType
-from typing import Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 import pyarrow as pa
 
@@ -18,33 +21,37 @@ from momlint.analysers.routed.recovery.parquet import Fetched
 from momlint.analysers.routed.recovery.parts import COLUMNS, EXCEPT
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.phrasing import phrase
-from momlint.run.workers import columns
+from momlint.run.workers import bootstrap, columns
+from momlint.run.workers.existing_spark import session_for
 from momlint.run.workers.guard import ShardLimits
-from momlint.run.workers.package import write_archive
-from momlint.run.workers.session import SparkDriver, first_line, is_local, run_in_thread, text_of
+from momlint.run.workers.package import REQUIREMENTS, packed_momlint
+from momlint.run.workers.session import STOP_SECONDS, SparkDriver, first_line, is_local, run_in_thread, text_of
 from momlint.run.workers.shards import cut
-from momlint.run.workers.spark_progress import SparkProgress
-from momlint.run.workers.work import Work
-from momlint.run.workers.worker import DescribeWorkers, SparkJob, WorkerEnvironment
+from momlint.run.workers.spark_jobs import jobs_on
+from momlint.run.workers.spark_progress import ShardRun, SparkProgress
+from momlint.run.workers.work import Common, Work, new_key
+from momlint.run.workers.worker import SHARD_RUN, SHARD_RUNS, DescribeWorkers, SparkJob, WorkerEnvironment, packed
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
 
 R = TypeVar("R")
 T = TypeVar("T")
 
-#: The name of momlint's archive where Spark unpacks it.
-_PACKAGE = "momlint-package"
 #: Seconds to wait for the first executor of a cluster.
 TIMEOUT = 120.0
 _POLL_SECONDS = 0.1
 _MAX_POLL_SECONDS = 2.0
 #: The last line of a worker's traceback, which names an exception that is not built in by its module.
-_WORKER_ERROR = re.compile(
-    rf"\s*(?:ModuleNotFound|Import|Runtime|{re.escape(InternalError.__module__)}\.Internal)Error: (.*)"
-)
+_WORKER_ERROR = re.compile(rf"\s*(?:Runtime|{re.escape(InternalError.__module__)}\.Internal)Error: (.*)")
+#: The same line if pyspark cannot import a package, which happens before `bootstrap` can check them.
+_IMPORT_ERROR = re.compile(r"\s*(?:ModuleNotFound|Import|[\w.]*PySparkImport)Error: (.*)")
 
 
 class OnSpark:
-    """A Spark runner. As a context manager it always stops Java, even after an interrupt.
+    """A Spark runner. As a context manager it stops what it has started, even after an interrupt.
 
+    `spark` is a master, the caller's session, or None for the Spark of this process (see `session_for`).
     `conf` holds extra Spark settings. `patience` is the time to wait for an executor, in seconds. `say` receives the
     text of the progress line, and `note` the lines that describe the stages and the workers.
     """
@@ -54,42 +61,36 @@ class OnSpark:
 
     def __init__(
         self,
-        master: str,
+        spark: str | SparkSession | None,
         limits: ShardLimits,
         say: Callable[[str], None] = lambda _: None,
         conf: Mapping[str, str] | None = None,
         patience: float = TIMEOUT,
         note: Callable[[str], None] = lambda _: None,
     ) -> None:
-        self.session = SparkDriver(master, conf)
+        self.session = session_for(spark, conf or {})
         self.workers = 1
         self._limits = limits
         self._say = say
-        self._patience = patience
-        self._common: dict[str, Any] = {}
+        # The user's own Spark may queue a job for long, and shows its log.
+        is_new_application = isinstance(self.session, SparkDriver) and not is_local(self.session.master)
+        self._patience = patience if is_new_application else float("inf")
+        self._key = new_key()
+        #: The latest shared value, packed, by its key.
+        self._common: dict[str, bytes] = {}
         self._notes = SparkProgress(note)
-        #: The accumulator of a tuple with a `ShardRun` for each finished shard.
-        self._runs: Any = None
+        self._runs: list[ShardRun] = []
 
     def __enter__(self) -> Self:
-        self._say(f"starting Spark at {self.session.master}")
+        self._say(f"starting on Spark: {self.session.master}")
         self.session.__enter__()
         try:
-            run_in_thread(self._prepare)
+            self._jobs = jobs_on(self.session.spark)
+            self.workers = max(1, self.watched(self._jobs.cores, 1))
         except BaseException:
             self.session.__exit__(None, None, None)
             raise
         return self
-
-    def _prepare(self) -> None:
-        from pyspark.accumulators import AddingAccumulatorParam
-
-        context = self.session.spark.sparkContext
-        no_runs: Any = ()
-        self._runs = context.accumulator(no_runs, AddingAccumulatorParam(no_runs))
-        # This is the number of local cores, or of the cores that a cluster has allocated so far.
-        self.workers = max(1, context.defaultParallelism)
-        context.addArchive(f"{write_archive(self.session.scratch)}#{_PACKAGE}")
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -100,7 +101,7 @@ class OnSpark:
 
     def summarise(self) -> None:
         """Note the shards and the workers of the stages so far."""
-        self._notes.summarise(self._runs.value)
+        self._notes.summarise(self._runs)
 
     def run(self, work: Work[R], seconds: Sequence[float], first: int = 0) -> Iterator[R]:
         """Return the results of the work units from `first`, in order.
@@ -114,36 +115,53 @@ class OnSpark:
 
     def table(self, work: Work[Any], shards: Sequence[Sequence[int]]) -> pa.Table:
         """Run `shards` and return an unordered table with one row per work unit."""
-        table: pa.Table = self.watched(lambda: self.frame(work, shards).toArrow(), len(shards))
+        table = self.collect(lambda: self.frame(work, shards), len(shards))
         # Spark uses a different field name for list items.
         return table.cast(columns.schema(work.result_type))
 
+    def collect(self, frame: Callable[[], Any], shards: int) -> pa.Table:
+        """Return the rows of the DataFrame that `frame` builds. Keep its `SHARD_RUN` column for the notes."""
+        table: pa.Table = self.watched(lambda: frame().toArrow(), shards)
+        for chunk in table.column(SHARD_RUN).chunks:
+            self._runs += filter(None, SHARD_RUNS.read(chunk))
+        return table.drop_columns(SHARD_RUN)
+
     def frame(self, work: Work[Any], shards: Sequence[Sequence[int]]) -> Any:
-        """Return a lazy DataFrame of results, with one row per work unit and one partition per shard."""
+        """Return a lazy DataFrame of results and `SHARD_RUN`, with a row per work unit and a partition per shard."""
         from pyspark import cloudpickle
         from pyspark.sql.pandas.types import from_arrow_schema
 
-        from momlint.run.workers import bootstrap
-
-        spark = self.session.spark
-        context = spark.sparkContext
         stage = self._notes.begin(work.sharded_by, len(shards), time.monotonic())
-        folder = os.getcwd()
-        job = SparkJob(stage, work, [list(shard) for shard in shards], self._limits, folder)
-        common = work.common
-        if common is not None and common.key not in self._common:
-            self._common[common.key] = context.broadcast(pickle.dumps(common.value, pickle.HIGHEST_PROTOCOL))
+        job = SparkJob(
+            check=self._key,
+            stage=stage,
+            work=work,
+            shards=[list(shard) for shard in shards],
+            limits=self._limits,
+            folder=os.getcwd(),
+        )
         by_value: Any = cloudpickle.register_pickle_by_value
         by_value(bootstrap)
+        # An archive from `addArtifacts` would stay in the caller's session, and its later jobs would need the file.
+        archive = packed_momlint()
         function = bootstrap.shard_function(
-            _PACKAGE,
-            stage,
-            context.broadcast(pickle.dumps(job, pickle.HIGHEST_PROTOCOL)),
-            None if common is None else self._common[common.key],
-            self._runs,
+            package=archive.name,
+            archive=archive.data,
+            requirements={**REQUIREMENTS, **work.requirements},
+            key=new_key(),
+            job=packed(job),
+            common=self._packed_common(work.common),
         )
-        schema = from_arrow_schema(columns.schema(work.result_type))
-        return spark.range(0, len(shards), 1, len(shards)).mapInArrow(function, schema)
+        schema = columns.schema(work.result_type).append(pa.field(SHARD_RUN, SHARD_RUNS.type))
+        numbers = self.session.spark.range(0, len(shards), 1, max(1, len(shards)))
+        return numbers.mapInArrow(function, from_arrow_schema(schema))
+
+    def _packed_common(self, common: Common | None) -> bytes | None:
+        if common is None:
+            return None
+        if common.key not in self._common:
+            self._common = {common.key: packed(common.value)}
+        return self._common[common.key]
 
     def places(self, count: int) -> list[WorkerEnvironment]:
         """Run `count` shards and return the Python environment of the worker that ran each."""
@@ -158,9 +176,6 @@ class OnSpark:
         return {address: self.watched(partial(self._read, address), 1) for address in addresses}
 
     def _read(self, address: str) -> Fetched:
-        from py4j.protocol import Py4JJavaError
-        from pyspark.errors import PySparkException
-
         if not address.lower().endswith((".parquet", ".pq")):
             return Fetched(b"", phrase("not-parquet-name"))
         try:
@@ -168,9 +183,7 @@ class OnSpark:
             wanted = [f"`{name}`" for name in frame.columns if name in (*COLUMNS, EXCEPT)]
             ordered = frame.selectExpr(*wanted, "_metadata.file_path AS _f", "_metadata.row_index AS _r")
             table: pa.Table = ordered.orderBy("_f", "_r").drop("_f", "_r").toArrow()
-        except PySparkException as error:
-            return Fetched(b"", first_line(error))
-        except Py4JJavaError as error:
+        except self._jobs.errors as error:
             return Fetched(b"", first_line(error))
         stream = pa.BufferOutputStream()
         with pa.ipc.new_stream(stream, table.schema) as writer:
@@ -182,18 +195,22 @@ class OnSpark:
         finished = threading.Event()
         no_executor_errors: list[UsageError] = []
 
+        def tracked() -> T:
+            with self._jobs.tracking():
+                return action()
+
         def watch() -> None:
             started, reported = time.monotonic(), -1
             wait = _POLL_SECONDS
             while not finished.wait(wait):
                 # Poll less often over time, because each poll costs the JVM a few milliseconds.
                 wait = min(2 * wait, _MAX_POLL_SECONDS)
-                self._notes.update(self._runs.value, time.monotonic())
-                done, running = self._task_counts()
+                done, running = self._jobs.counts()
+                self._notes.update(done, time.monotonic())
                 if (done or running) and done != reported:
                     started, reported = float("inf"), done
                     self._say(f"shard {min(done + 1, tasks)} of {tasks} on Spark")
-                if time.monotonic() - started > self._patience and not is_local(self.session.master):
+                if time.monotonic() - started > self._patience:
                     no_executor_errors.append(
                         UsageError(
                             f"--spark: {self.session.master} gave no executor within {self._patience:g} s; does the "
@@ -201,14 +218,19 @@ class OnSpark:
                         )
                     )
                     # The job may not be submitted yet, so cancel again at each poll.
-                    self.session.spark.sparkContext.cancelAllJobs()
+                    self._jobs.cancel()
 
         watcher = threading.Thread(target=watch, daemon=True)
         watcher.start()
         try:
-            result = run_in_thread(action)
+            result = run_in_thread(tracked)
         except Exception as error:
             raise (no_executor_errors[0] if no_executor_errors else self._explained(error)) from error
+        except BaseException:
+            # The caller's session outlives an interrupt. If Spark has ended too, there is nothing to cancel.
+            with contextlib.suppress(Exception):
+                run_in_thread(self._jobs.cancel, STOP_SECONDS)
+            raise
         finally:
             finished.set()
             # Wait for any active poll, which would fail if the caller stopped Java.
@@ -217,17 +239,6 @@ class OnSpark:
             raise no_executor_errors[0]
         return result
 
-    def _task_counts(self) -> tuple[int, int]:
-        """Return the numbers of completed and running tasks in the active stages."""
-        tracker = self.session.spark.sparkContext.statusTracker()
-        done = running = 0
-        for stage in tracker.getActiveStageIds():
-            info = tracker.getStageInfo(stage)
-            if info is not None:
-                done += info.numCompletedTasks
-                running += info.numActiveTasks
-        return done, running
-
     def _explained(self, error: Exception) -> UsageError:
         """Convert a Spark error to a `UsageError` that shows the worker's own error if there is one."""
         text = text_of(error)
@@ -235,4 +246,8 @@ class OnSpark:
             match = _WORKER_ERROR.match(line)
             if match is not None:
                 return UsageError(f"--spark: the workers failed: {match[1]}")
+            match = _IMPORT_ERROR.match(line)
+            if match is not None:
+                advice = bootstrap.advice_for_workers(REQUIREMENTS.values())
+                return UsageError(f"--spark: the workers failed: {match[1].rstrip('.')}; {advice}")
         return UsageError(f"--spark: the job failed: {first_line(error)}", *self.session.log_tail())

@@ -45,12 +45,12 @@ class SparkProgress:
         self._note(f"Spark stage {len(self._stages)}: {counted(shards, 'shard')} by {sharded_by}")
         return len(self._stages)
 
-    def update(self, runs: Iterable[ShardRun], now: float) -> None:
-        """Note the progress of the latest stage, if it has advanced and `INTERVAL` has passed."""
-        if now - self._noted_at < INTERVAL:
+    def update(self, tasks: int, now: float) -> None:
+        """Note that the latest stage has finished `tasks`, if it has advanced and `INTERVAL` has passed."""
+        if not self._stages or now - self._noted_at < INTERVAL:
             return
         stage = len(self._stages)
-        done = len({run.shard for run in runs if run.stage == stage})
+        done = min(tasks, self._stages[-1].shards)
         if done > self._noted_shards:
             self._noted_at, self._noted_shards = now, done
             self._note(f"Spark stage {stage}: {done:,} of {counted(self._stages[-1].shards, 'shard')} done")

@@ -46,6 +46,8 @@ class Work(ABC, Generic[R]):
     result_type: ClassVar[type[Any]]
     #: What the work is divided by, as in "12 shards by topic".
     sharded_by: ClassVar[str] = "task"
+    #: The optional modules that the units import, with their pip requirements.
+    requirements: ClassVar[Mapping[str, str]] = {}
 
     @property
     @abstractmethod

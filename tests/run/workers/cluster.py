@@ -6,6 +6,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -18,6 +19,15 @@ from tests.run.workers.processes import children, descendants
 from tests.support.timing import HANG_SECONDS
 
 _HOME = os.path.dirname(pyspark.__file__)
+SUBMIT = os.path.join(_HOME, "bin", "spark-submit")
+#: The options and variables for `SUBMIT`. The executors inherit the variables.
+SUBMIT_OPTIONS = ("--conf", "spark.ui.enabled=false", "--conf", "spark.driver.host=127.0.0.1")
+ENVIRONMENT = {
+    "SPARK_HOME": _HOME,
+    "SPARK_LOCAL_IP": "127.0.0.1",
+    "PYSPARK_PYTHON": sys.executable,
+    "JAVA_TOOL_OPTIONS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1",
+}
 
 
 class Cluster:
@@ -70,13 +80,7 @@ class Cluster:
         worker.wait()
 
     def _run(self, name: str, kind: str, *options: str) -> None:
-        environment = {
-            **os.environ,
-            "SPARK_HOME": _HOME,
-            "SPARK_LOCAL_IP": "127.0.0.1",
-            # The executors inherit these options.
-            "JAVA_TOOL_OPTIONS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1",
-        }
+        environment = {**os.environ, **ENVIRONMENT}
         with open(self.folder / f"{name}.log", "wb") as log:
             command = [os.path.join(_HOME, "bin", "spark-class"), f"org.apache.spark.deploy.{kind}"]
             self._processes.append(

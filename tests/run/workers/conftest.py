@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
 
 ROOT = str(CHECKOUT)
+#: The address of a Spark Connect server: any free port on loopback.
+CONNECT_SETTINGS = {"spark.connect.grpc.binding.address": "127.0.0.1", "spark.connect.grpc.binding.port": "0"}
 
 
 @pytest.fixture(scope="session")
@@ -44,10 +46,20 @@ def spark(needs_spark: None, spark_notes: list[str]) -> Iterator[OnSpark]:
     before = os.environ.get("PYTHONPATH")
     os.environ["PYTHONPATH"] = ROOT
     try:
-        with OnSpark("local[2]", ShardLimits(memory=4 << 30), note=spark_notes.append) as runner:
+        with OnSpark("local[2]", ShardLimits(memory=4 << 30), conf=CONNECT_SETTINGS, note=spark_notes.append) as runner:
             yield runner
     finally:
         if before is None:
             del os.environ["PYTHONPATH"]
         else:
             os.environ["PYTHONPATH"] = before
+
+
+@pytest.fixture(scope="session")
+def connect_url(spark: OnSpark) -> Iterator[str]:
+    """Start a Spark Connect server in the JVM of the shared session, and return its URL."""
+    context: Any = spark.session.spark.sparkContext
+    service = getattr(getattr(context._jvm.org.apache.spark.sql.connect.service, "SparkConnectService$"), "MODULE$")
+    service.start(context._jsc.sc())
+    yield f"sc://127.0.0.1:{service.localPort()}"
+    service.stop(context._jvm.scala.Option.empty(), context._jvm.scala.Option.empty())

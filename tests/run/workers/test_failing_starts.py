@@ -151,6 +151,7 @@ def test_workers_without_the_packages(needs_spark: None, tmp_path: Path) -> None
     ran = check(tmp_path, PYSPARK_PYTHON=str(tmp_path / "bare" / "bin" / "python"))
     assert ran.returncode == 2
     assert "momlint: error: --spark: the workers failed: No module named " in ran.stderr
+    assert '"z3-solver>=4.12"` on every worker' in ran.stderr
     assert "Traceback" not in ran.stderr
 
 
@@ -181,7 +182,7 @@ def test_the_property_chooses_the_python_of_the_workers(needs_spark: None, tmp_p
     assert "momlint: error: --spark: the workers failed: No module named " in ran.stderr
 
 
-def test_an_internal_error_of_a_worker_is_shown() -> None:
+def test_an_internal_error_of_a_worker_is_shown(needs_spark: None) -> None:
     from momlint.run.workers.spark import OnSpark
 
     lines = traceback.format_exception(InternalError("no template"))

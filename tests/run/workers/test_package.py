@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
+import io
 import subprocess
 import sys
+import tomllib
 import zipfile
 from pathlib import Path
 
 import pytest
 
 from momlint.readers.products.registry import PRODUCTS
-from momlint.run.workers.package import write_archive
+from momlint.run.workers.bootstrap import require, unpack
+from momlint.run.workers.package import REQUIREMENTS, packed_momlint
 from tests.support.paths import CHECKOUT
 
 
 @pytest.mark.slow
 def test_the_archive_is_a_complete_installation(tmp_path: Path) -> None:
-    (tmp_path / "there").mkdir()
-    with zipfile.ZipFile(write_archive(str(tmp_path))) as archive:
-        archive.extractall(tmp_path / "there")
+    unpack(packed_momlint().data, str(tmp_path / "there"))
     (tmp_path / "a.mom.yaml").write_text("momlint: 1\nbrokers: {1: }\nlinks: [{between: [1, 2]}]\n")
     program = (
         "import sys; sys.path.insert(0, 'there')\n"
@@ -40,15 +41,26 @@ def test_the_archive_is_a_complete_installation(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_the_archive_is_reproducible(tmp_path: Path) -> None:
-    for name in "ab":
-        (tmp_path / name).mkdir()
-    first, second = (Path(write_archive(str(tmp_path / name))).read_bytes() for name in "ab")
-    assert first == second
+def test_the_archive_is_reproducible() -> None:
+    assert packed_momlint.__wrapped__() == packed_momlint()
+
+
+def test_workers_require_every_dependency_of_a_check() -> None:
+    project = tomllib.loads((CHECKOUT / "pyproject.toml").read_text())["project"]
+    declared = {*project["dependencies"], *project["optional-dependencies"]["spark"]}
+    not_required = ("networkx", "pygraphviz", "typer", "pyspark")
+    assert set(REQUIREMENTS.values()) == {package for package in declared if not package.startswith(not_required)}
+
+
+def test_missing_packages_give_one_error() -> None:
+    with pytest.raises(
+        RuntimeError, match=r"'absent_a', .*'absent_b' in .*`pip install \"a>=1\" \"b\"` on every worker"
+    ):
+        require({"absent_a": "a>=1", "yaml": "pyyaml", "absent_b": "b"})
 
 
 @pytest.mark.slow
-def test_the_archive_has_the_settings_of_every_product(tmp_path):
-    with zipfile.ZipFile(write_archive(str(tmp_path))) as archive:
+def test_the_archive_has_the_settings_of_every_product():
+    with zipfile.ZipFile(io.BytesIO(packed_momlint().data)) as archive:
         assert {f"momlint/readers/products/support/{kind}.toml" for kind in PRODUCTS} <= set(archive.namelist())
         assert "momlint/readers/products/catalogues/kafka.json" in archive.namelist()

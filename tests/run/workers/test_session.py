@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib.metadata
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -23,6 +24,7 @@ from tests.support.ports import closed_port
         ("spark://host:7077", "spark://host:7077"),
         ("spark://a:7077,b:7077", "spark://a:7077,b:7077"),
         ("local-cluster[2,1,1024]", "local-cluster[2,1,1024]"),
+        ("sc://host:15002/;use_ssl=true", "sc://host:15002/;use_ssl=true"),
         ("yarn", "yarn"),
         ("k8s://https://host:6443", "k8s://https://host:6443"),
     ],
@@ -49,6 +51,8 @@ def installed(monkeypatch: pytest.MonkeyPatch, **versions: str) -> None:
         return versions[package]
 
     monkeypatch.setattr("importlib.metadata.version", version)
+    pyspark = SimpleNamespace(__version__=versions.pop("pyspark")) if "pyspark" in versions else None
+    monkeypatch.setitem(sys.modules, "pyspark", pyspark)
 
 
 def java(folder: Path, monkeypatch: pytest.MonkeyPatch, says: str) -> None:
@@ -61,7 +65,7 @@ def java(folder: Path, monkeypatch: pytest.MonkeyPatch, says: str) -> None:
 
 def test_without_pyspark(monkeypatch: pytest.MonkeyPatch) -> None:
     installed(monkeypatch, pandas="2.3.0")
-    with pytest.raises(UsageError, match=r"needs the package pyspark: run `pip install .*pyspark\[sql\]>="):
+    with pytest.raises(UsageError, match=r"needs the package pyspark: run `pip install .*pyspark\[connect\]>="):
         check_requirements()
 
 
@@ -75,6 +79,12 @@ def test_without_pyarrow(monkeypatch: pytest.MonkeyPatch) -> None:
     installed(monkeypatch, pyspark="4.0.0", pandas="2.3.0")
     with pytest.raises(UsageError, match=r"needs the package pyarrow: run `pip install .*pyarrow>="):
         session.check_requirements()
+
+
+def test_with_spark_3(monkeypatch: pytest.MonkeyPatch) -> None:
+    installed(monkeypatch, pyspark="3.5.1", pandas="2.3.0", pyarrow="15.0.0")
+    with pytest.raises(UsageError, match=r"needs Spark 4 or later, but pyspark has version 3\.5\.1"):
+        check_requirements()
 
 
 def test_with_pandas_3(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -95,7 +95,7 @@ def test_the_schema_is_the_one_that_was_declared(spark: OnSpark) -> None:
     from momlint.run.workers.files import CheckFiles
 
     frame = spark.frame(CheckFiles(("a",), Options()), [[0]])
-    assert to_arrow_schema(frame.schema).equals(schema(FileResult))
+    assert to_arrow_schema(frame.drop("shard_run").schema).equals(schema(FileResult))
 
 
 def test_a_missing_worker_folder_is_reported(spark: OnSpark, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

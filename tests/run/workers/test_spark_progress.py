@@ -8,12 +8,12 @@ from momlint.run.workers.spark_progress import INTERVAL, ShardRun, SparkProgress
 def test_progress_needs_both_time_and_a_finished_shard() -> None:
     notes: list[str] = []
     progress = SparkProgress(notes.append)
-    progress.update([], INTERVAL)
-    runs = [ShardRun(progress.begin("topic", 3, now=0.0), 0, "north", 7, 1.0)]
-    progress.update(runs, INTERVAL / 2)
+    progress.update(1, INTERVAL)
+    progress.begin("topic", 3, now=0.0)
+    progress.update(1, INTERVAL / 2)
     assert notes == ["Spark stage 1: 3 shards by topic"]
-    progress.update(runs, INTERVAL)
-    progress.update(runs, 3 * INTERVAL)
+    progress.update(1, INTERVAL)
+    progress.update(1, 3 * INTERVAL)
     assert notes[1:] == ["Spark stage 1: 1 of 3 shards done"]
 
 
