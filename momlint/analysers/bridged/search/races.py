@@ -88,9 +88,12 @@ class _Flow:
 
     def _most_hops(self) -> dict[Spot, float]:
         """Bound the hops of the copies that each spot accepts. No such copy has gone round a deduplicated cycle."""
-        senders = {spot: [sender for _, sender in self._entering.get(spot, ())] for spot in self._leaving}
+        spots = [*self._leaving]
+        numbers = {spot: number for number, spot in enumerate(spots)}
+        senders = {numbers[spot]: [numbers[sender] for _, sender in self._entering.get(spot, ())] for spot in spots}
         most_hops: dict[Spot, float] = {}
-        for component in strong_components(senders, senders):
+        for members in strong_components(senders, senders):
+            component = [spots[number] for number in members]
             on_entry = 0.0
             for spot in component:
                 for number, sender in self._entering.get(spot, ()):
