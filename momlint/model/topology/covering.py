@@ -44,30 +44,30 @@ def covers(wide: str, narrow: str, syntax: Syntax) -> bool:
     return covered(_words(narrow, syntax), [_words(wide, syntax)])
 
 
-def overlap(one: str, other: str, syntax: Syntax) -> bool:
+def overlap(key: str, other: str, syntax: Syntax) -> bool:
     """Return whether some topic matches two keys."""
-    if one == other or not (is_filter(one, syntax) and is_filter(other, syntax)):
-        return covers(one, other, syntax) or covers(other, one, syntax)
+    if key == other or not (is_filter(key, syntax) and is_filter(other, syntax)):
+        return covers(key, other, syntax) or covers(other, key, syntax)
     if syntax in _LEVEL_SYNTAXES:
-        return _LEVEL_SYNTAXES[syntax].overlap(one, other)
-    if syntax == "kafka" and (expression_in(one) is not None or expression_in(other) is not None):
-        return _expressions_overlap(_as_expression(one), _as_expression(other))
-    return may_meet([_words(one, syntax)], [_words(other, syntax)])
+        return _LEVEL_SYNTAXES[syntax].overlap(key, other)
+    if syntax == "kafka" and (expression_in(key) is not None or expression_in(other) is not None):
+        return _expressions_overlap(_as_expression(key), _as_expression(other))
+    return may_meet([_words(key, syntax)], [_words(other, syntax)])
 
 
-def common_filters(one: str, other: str, syntax: Syntax) -> list[str]:
+def common_filters(key: str, other: str, syntax: Syntax) -> list[str]:
     """Return filters for the topics that two overlapping keys share, or none if momlint cannot write them."""
-    if covers(one, other, syntax):
+    if covers(key, other, syntax):
         return [other]
-    if covers(other, one, syntax):
-        return [one]
+    if covers(other, key, syntax):
+        return [key]
     if syntax in _LEVEL_SYNTAXES:
-        common = _LEVEL_SYNTAXES[syntax].intersection(one, other)
+        common = _LEVEL_SYNTAXES[syntax].intersection(key, other)
         return [common] if common else []
-    if syntax == "kafka" and (expression_in(one) is not None or expression_in(other) is not None):
+    if syntax == "kafka" and (expression_in(key) is not None or expression_in(other) is not None):
         return []
     try:
-        patterns = shared(_words(one, syntax), _words(other, syntax))
+        patterns = shared(_words(key, syntax), _words(other, syntax))
     except TooMany:
         return []
     spellings = {"amqp": {}, "jms": {"#": ">"}, "kafka": {"#": "*", "*": "?"}}[syntax]
@@ -131,13 +131,13 @@ def _as_expression(text: str) -> str:
     return expression_in(text) or "".join(wildcards.get(character) or re.escape(character) for character in text)
 
 
-def _expressions_overlap(one: str, other: str) -> bool:
+def _expressions_overlap(key: str, other: str) -> bool:
     """Return whether the automata of two expressions accept a common name."""
     from momlint.base.regex.automata import automaton_of
     from momlint.base.regex.syntax import Malformed, Unsupported
 
     try:
-        left, right = automaton_of(one), automaton_of(other)
+        left, right = automaton_of(key), automaton_of(other)
     except (Malformed, Unsupported):
         return False  # Resolution reports the expression.
     pending = [(0, 0)]
