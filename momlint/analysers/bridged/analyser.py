@@ -190,6 +190,8 @@ class _BridgedAnalysis:
         if self.topology.has_requirements:
             parts.append((phrase("requirement-check"), lambda: self._requirements(outcomes), None))
             parts.append((phrase("key-check"), lambda: self._impossible_keys(outcomes.relay), None))
+        if self.topology.topics and outcomes.relay.has_demand_links:
+            parts.append((phrase("lone-subscriber-check"), lambda: self._lone_subscribers(outcomes), None))
         if self._with_clients:
             parts.append((phrase("client-check"), lambda: self._clients(outcomes.relay), self._with_clients))
         if durable := self._durable_keys:
@@ -336,6 +338,11 @@ class _BridgedAnalysis:
         drafts = [draft for draft in violations if (draft.code, draft.place) not in known]
         self._delivery_drafts = [*self._delivery_drafts, *drafts]
         return drafts
+
+    def _lone_subscribers(self, outcomes: Outcomes) -> Iterator[Draft]:
+        from momlint.analysers.bridged.deliveries.lone_subscribers import lone_drafts
+
+        return lone_drafts(outcomes, self.loaded, self._delivery_drafts, self.ledger)
 
     def _impossible_keys(self, relay: Relay) -> Iterator[Draft]:
         from momlint.analysers.bridged.deliveries.doubts import impossible_keys

@@ -3,7 +3,7 @@
 The delivery check lets all subscribers create demand together. In the chain ``a → b → c``, in which a subscription
 travels over one link, a subscriber at ``b`` then draws the messages that ``c`` needs. Without it, ``c`` gets nothing.
 
-A *static* link forwards without a subscriber. The links before it see its subscription one link away, at its target.
+A *static* link forwards without a subscriber. The links before it see its subscription one link away.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from dataclasses import replace
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
 from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
-from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
@@ -22,6 +22,7 @@ from momlint.analysers.ledger import Ledger
 from momlint.findings import Affected, Draft, Place
 from momlint.model.network.lowering import Lowered
 from momlint.model.topology import LoadedTopology
+from momlint.model.topology.resolved import Broker
 
 
 def lone_drafts(
@@ -80,14 +81,22 @@ def _may_limit_demand(relay: Relay) -> bool:
 
 
 def _with_static_subscriptions(relay: Relay, static_links: Collection[str]) -> Relay:
-    """Return the topology in which each static link follows a subscription at its target."""
-    arcs, wanted = list(relay.arcs), list(relay.wanted)
-    for number, arc in enumerate(relay.arcs):
-        link = relay.topology.links[arc.link].id
-        if link in static_links:
-            arcs[number] = arc._replace(demand_hops=len(relay.names))
-            wanted += (Need(arc.head, entry.pattern, link, entry.place) for entry in arc.entries if not entry.deny)
-    return replace(relay, arcs=tuple(arcs), wanted=tuple(wanted))
+    """Return the topology in which the subscription of each static link is one link away from its source.
+
+    An extra external broker holds these subscriptions. At the real target, other links would see them too.
+    """
+    if not static_links:
+        return relay
+    topology = relay.topology
+    holder = len(topology.brokers)
+    brokers = [*topology.brokers, Broker("static subscriptions", topology.place, external=True)]
+    links = list(topology.links)
+    for number, link in enumerate(topology.links):
+        if link.id in static_links:
+            links[number] = replace(link, demand_hops=len(brokers))
+            to_holder = replace(link, head=holder, alternatives=(), address_choices=())
+            links.append(replace(to_holder, id=f"{link.id} subscription", demand_hops=1))
+    return relay_of(replace(topology, brokers=brokers, links=tuple(links)))
 
 
 def _by_subscribing_broker(requirements: Sequence[Requirement]) -> Collection[list[Requirement]]:
