@@ -27,6 +27,7 @@ def topology_keys() -> str:
     lines = [
         "# Topology keys\n",
         "See [Topology files](topology-files.md) for examples. `momlint schema` prints the JSON Schema.\n",
+        'In an entry with [rows](rows.md), a variable such as `"{ms}"` can stand for a number, boolean or keyword.\n',
         "## Topology\n",
         *_table(schema),
     ]
@@ -70,7 +71,9 @@ def _table(schema: dict[str, Any]) -> list[str]:
     return [*rows, ""]
 
 
-_ANY_SELECTOR = "text or [site selector](#site-selector) or [tag selector](#tag-selector)"
+_ANY_SELECTOR = "text or [selector](#selector)"
+#: The alternatives that the tables leave out. The introduction explains the variable.
+_IMPLIED = ({"type": "null"}, {"$ref": "#/$defs/Variable"})
 _SELECTOR = "[selector](topology-files.md#selectors)"
 
 
@@ -85,7 +88,7 @@ def kind(schema: dict[str, Any]) -> str:
         return ", ".join(f"`{value}`" for value in schema["enum"])
     for word in ("anyOf", "oneOf"):
         if word in schema:
-            kinds = [kind(choice) for choice in schema[word] if choice.get("type") != "null"]
+            kinds = [kind(choice) for choice in schema[word] if choice not in _IMPLIED]
             return " or ".join(dict.fromkeys(kinds)).replace(_ANY_SELECTOR, _SELECTOR)
     type_ = schema.get("type")
     if isinstance(type_, list) or type_ == "string":

@@ -254,10 +254,12 @@ class SharedEntry(NamedTuple):
     """Marks a finding at a written entry that stands for many things, such as ``tolerate`` or a row with a wildcard.
 
     If a selector or a ``for_each`` has expanded the entry, the finding concerns the `match` among its `matches`.
+    If the finding is at a row, `rows_of` tells its entry from the others.
     """
 
     match: str = ""
     matches: int = 0
+    rows_of: str = ""
 
 
 @dataclass(frozen=True, slots=True)

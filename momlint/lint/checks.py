@@ -22,6 +22,7 @@ from momlint.findings import (
     Related,
     RelatedDraft,
     SharedEntry,
+    Span,
     Summary,
 )
 from momlint.findings.verdict import Property
@@ -177,7 +178,7 @@ def _reported(
     """Return the findings of enabled rules that no other reported finding supersedes."""
     candidates = []
     for draft in drafts:
-        places = [loaded.locate(place)[:2] for place in (draft.place, draft.anchor) if place is not None]
+        places = [place for place in (loaded.locate(draft.place)[:2], _anchor(loaded, draft)) if place is not None]
         if all(selection.options.selects_in(file, selector_of(draft)) for file, _ in places):
             candidates.append(
                 CandidateFinding(draft, not any(selection.is_silenced(*location, draft) for location in places))
@@ -197,6 +198,8 @@ def _add_draft(
     file, span, via = loaded.locate(draft.place)
     related = [Related(file, place, "used through this alias or merge key") for place in via]
     related += [_related(loaded, entry) for entry in draft.related]
+    if entry_of_row := loaded.entry_of_row(draft.place):
+        related.append(entry_of_row)
     steps = [_related(loaded, step) for step in draft.steps]
     result.findings.append(
         make_finding(
@@ -209,11 +212,19 @@ def _add_draft(
             related=related,
             steps=steps,
             rule=options.rule(draft.code),
-            anchor=None if draft.anchor is None else loaded.locate(draft.anchor)[:2],
+            anchor=_anchor(loaded, draft),
             is_hidden=is_hidden or not options.selects_in(file, selector_of(draft)),
         )
     )
     _mark_last(result, loaded.shared_entry(draft.place))
+
+
+def _anchor(loaded: LoadedTopology, draft: Draft) -> tuple[str, Span] | None:
+    """Return the other location that identifies a finding. That of a row is its entry, which can have a comment."""
+    if draft.anchor is not None:
+        return loaded.locate_entry(draft.anchor)[:2]
+    entry = loaded.entry_of_row(draft.place)
+    return None if entry is None else (entry.file, entry.span)
 
 
 def _mark_last(result: FileResult, entry: SharedEntry | None) -> None:

@@ -77,7 +77,12 @@ def by_entry(findings: Iterable[Finding]) -> list[Folded]:
         finding = folded.finding
         return None if finding.shared_entry is None else (*_fault_of(finding), finding.span)
 
-    return _folded([Folded(finding) for finding in findings], key, most_separate=1)
+    def key_of_row(folded: Folded) -> Hashable | None:
+        entry = folded.finding.shared_entry
+        return (*_fault_of(folded.finding), entry.rows_of) if entry and entry.rows_of else None
+
+    at_one_place = _folded([Folded(finding) for finding in findings], key, most_separate=1)
+    return _folded(at_one_place, key_of_row, _MAX_SEPARATE)
 
 
 def by_advice(findings: Sequence[Folded]) -> list[Folded]:
@@ -105,7 +110,10 @@ def _folded(findings: Sequence[Folded], key: Callable[[Folded], Hashable | None]
     kept = dict(enumerate(findings))
     for first, *others in positions.values():
         if len(others) >= most_separate:
-            kept[first] = Folded(kept[first].finding, tuple(kept.pop(position).finding for position in others))
+            hidden = list(kept[first].others)
+            for other in map(kept.pop, others):
+                hidden += (other.finding, *other.others)
+            kept[first] = Folded(kept[first].finding, tuple(hidden))
     return [*kept.values()]
 
 

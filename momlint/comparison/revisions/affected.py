@@ -14,7 +14,7 @@ from momlint.readers.inputs.model import Deployment, Unit, Workspace
 from momlint.readers.inputs.units import files_of
 
 #: An input may take values from such a file, even if the file is no input itself.
-_DATA_SUFFIXES = (".yaml", ".yml", ".json", ".env", ".properties", ".conf", ".tpl", ".hcl", ".csv", ".txt")
+_DATA_SUFFIXES = (".yaml", ".yml", ".json", ".env", ".properties", ".conf", ".tpl", ".hcl", ".csv", ".tsv", ".txt")
 _TERRAFORM_SUFFIXES = (*MODULE_SUFFIXES, *VARIABLE_SUFFIXES)
 #: The comparison reads the modules and templates of these formats by themselves.
 _UNGROUPED_FORMATS = frozenset(("terraform", "cloudformation", "serverless"))

@@ -22,6 +22,15 @@ class DeclaredValues:
         """Return the declared values of a broker."""
         return self._by_broker.get(broker, {})
 
+    def longer(self, broker: str, value: str) -> str | None:
+        """Return a declared value of a broker that contains `value`, if another broker has `value` in its place."""
+        declared = self.of(broker)
+        if value not in declared.values():
+            for name, own in declared.items():
+                if value in own and (name, value) in self._all_values:
+                    return own
+        return None
+
     def reading(self, broker: str, text: str, pattern: str, bound: Bindings, shortest: Bindings) -> Bindings | None:
         """Return the values of the unbound variables, or None if the broker has another value for a `bound` one.
 

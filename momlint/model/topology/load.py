@@ -21,7 +21,8 @@ from momlint.model.topology.files import directory, is_address, is_pattern, join
 from momlint.model.topology.requirements.required_messages import MessageFiles, reject_messages
 from momlint.model.topology.resolution.resolve import Resolver
 from momlint.model.topology.resolved import Topology
-from momlint.model.topology.short_forms.detecting import has_selectors, ranges_in_names
+from momlint.model.topology.rows import USED_BY_ENTRY
+from momlint.model.topology.short_forms.detecting import entries_with_tables, has_selectors, ranges_in_names
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.short_forms.shapes import ShapeExpander
 from momlint.model.topology.spellings import SECTION_OF_BROKER_KEY
@@ -87,8 +88,13 @@ class LoadedTopology:
     def locate(self, place: Place) -> tuple[str, Span, tuple[Span, ...]]:
         """Return the file and span of a topology entry, and the spans of the aliases and merge keys that lead to it.
 
-        A missing key is located at its nearest ancestor.
+        A missing key is located at its nearest ancestor. A value that a row fills is located at its cell.
         """
+        cell = self.origins.cell_of(place)
+        return self.locate_entry(place) if cell is None else (*cell, ())
+
+    def locate_entry(self, place: Place) -> tuple[str, Span, tuple[Span, ...]]:
+        """Like `locate`, but stay in the written entry if a row fills the place."""
         if place.setting is not None:
             return *place.setting, ()
         place = self.origins.written(place)
@@ -100,12 +106,18 @@ class LoadedTopology:
             span = inside(node, source.lines, *place.within) or span
         return source.file, span, tuple(located.via)
 
+    def entry_of_row(self, place: Place) -> Related | None:
+        """Return the written entry behind a place that `locate` finds in a row."""
+        return Related(*self.locate_entry(place)[:2], USED_BY_ENTRY) if self.origins.cell_of(place) else None
+
     def shared_entry(self, place: Place) -> SharedEntry | None:
         """Return a mark if the written entry at a place stands for many brokers, links, routes or failures."""
         if place.setting is not None:
             return None
         if (match := self.origins.match_of(place)) is not None:
-            return SharedEntry(_printable(match.name), match.total)
+            entry = self.entry_of_row(place)
+            rows_of = f"{entry.file}:{entry.span.start.line}" if entry else ""
+            return SharedEntry(_printable(match.name), match.total, rows_of)
         return SharedEntry() if any(place.path[: len(section)] == section for section in _SHARED_SECTIONS) else None
 
     def problem(self, draft: Draft) -> Problem:
@@ -119,6 +131,8 @@ class LoadedTopology:
             if (other_file, other_span) not in seen:
                 seen.add((other_file, other_span))
                 related.append(Related(other_file, other_span, other.message))
+        if entry := self.entry_of_row(draft.place):
+            related.append(entry)
         return Problem(
             draft.code,
             span,
@@ -350,7 +364,7 @@ class Loader:
         if kinds is not None and any(entry.kind is not None for entry in self._broker_entries()):
             for number, checked in enumerate(self.checked):
                 check_kinds(checked, self.loaded.documents[number][1].root, number, kinds())
-        self._expand_brokers()
+        self._expand_rows()
         # The selectors of a deployment wait for its brokers.
         if not (self.checked[0].model and self.checked[0].model.deployment):
             self.checked[:] = self.without_selectors(self.checked)
@@ -364,14 +378,21 @@ class Loader:
             if checked.model is not None and checked.model.brokers:
                 yield from filter(None, checked.model.brokers.values())
 
-    def _expand_brokers(self) -> None:
+    def _expand_rows(self) -> None:
         for number, checked in enumerate(self.checked):
             if checked.model is not None:
                 checked.drafts += ranges_in_names(checked.model, number)
-        if any(entry.for_each for entry in self._broker_entries()):
-            from momlint.model.topology.short_forms.broker_ranges import (
-                BrokerExpander,  # imported late to keep start-up fast
-            )
+        # The expanders are imported late to keep start-up fast.
+        if any(any(entries_with_tables(checked)) for checked in self.checked):
+            from momlint.model.topology.short_forms.row_tables import TableFiles
+            from momlint.model.topology.short_forms.row_values import read_rows
+
+            tables = TableFiles(self.loaded.documents, self.files.access)
+            read_rows(tables.open(self.checked))
+            self.loaded.sources += tables.sources
+            self.loaded.problems += tables.problems
+        if any(entry.for_each or entry.excepted for entry in self._broker_entries()):
+            from momlint.model.topology.short_forms.broker_ranges import BrokerExpander
 
             BrokerExpander(self.checked, self.loaded.origins).expand()
 

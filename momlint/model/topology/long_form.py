@@ -12,6 +12,7 @@ from momlint.base.errors import UsageError
 from momlint.findings import Place, Severity
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.sections.selector_text import LinksBetween, items_of
 from momlint.model.topology.spellings import SCENARIO_KEYS, SECTION_OF_BROKER_KEY
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 
@@ -52,6 +53,8 @@ def long_form(loaded: LoadedTopology, quote: Callable[[str], str]) -> str:
 
 def _plain(value: Any) -> Any:
     """Convert a validated value to dictionaries and lists, with only the keys that are set."""
+    if isinstance(value, LinksBetween):
+        return {"between": [list(items_of(end)) for end in value.ends]}
     if isinstance(value, BaseModel):
         plain = {}
         for name, field in type(value).model_fields.items():
@@ -120,7 +123,7 @@ def _suppression(loaded: LoadedTopology, line: _Line) -> str:
     suppressions = loaded.source_of(line.place).suppressions
     if not suppressions:
         return ""
-    _, span, _ = loaded.locate(line.place)
+    _, span, _ = loaded.locate_entry(line.place)
     last = span.start.line if line.children else span.end.line
     codes = [code for comment in suppressions if span.start.line <= comment.target <= last for code in comment.codes]
     return f"  # momlint: ignore[{', '.join(dict.fromkeys(codes))}]" if codes else ""

@@ -43,11 +43,10 @@ from momlint.model.topology.sections.link_model import (
 from momlint.model.topology.sections.pubsub_model import PubsubEntry
 from momlint.model.topology.sections.selector_model import (
     BrokerSelectors,
+    ByAttributes,
     ByName,
-    BySite,
-    ByTag,
-    Selector,
-    Selectors,
+    Failing,
+    Fleet,
 )
 from momlint.model.topology.sections.simulation_model import SimulationEntry
 from momlint.model.topology.syntaxes import Syntax
@@ -87,7 +86,7 @@ class ClientSubscriberEntry(ClientPublisherEntry):
 Publishers = Annotated[
     list[
         Annotated[
-            ByName | BySite | ByTag | Annotated[ClientPublisherEntry, Tag("\0client"), Takes("a client {client}")],
+            ByName | ByAttributes | Annotated[ClientPublisherEntry, Tag("\0client"), Takes("a client {client}")],
             Discriminator(end_form),
             Takes("an id"),
         ]
@@ -97,7 +96,7 @@ Publishers = Annotated[
 Forbidden = Annotated[
     list[
         Annotated[
-            ByName | BySite | ByTag | Annotated[ClientEndEntry, Tag("\0client"), Takes("a client {client}")],
+            ByName | ByAttributes | Annotated[ClientEndEntry, Tag("\0client"), Takes("a client {client}")],
             Discriminator(end_form),
             Takes("an id"),
         ]
@@ -108,8 +107,7 @@ Subscribers = Annotated[
     list[
         Annotated[
             ByName
-            | BySite
-            | ByTag
+            | ByAttributes
             | Annotated[QueueSubscriberEntry, Tag("\0queue"), Takes("a queue {broker, queue}")]
             | Annotated[ClientSubscriberEntry, Tag("\0client"), Takes("a client {client}")],
             Discriminator(subscriber_form),
@@ -171,10 +169,10 @@ class TopicEntry(Model):
     topic: Annotated[Id, Takes("a topic filter")] | None = Field(
         None, description="The topic or filter. The key of the entry is then only a label."
     )
-    for_each: Annotated[Selectors, Takes("a broker name with a variable, such as site{n}")] | None = Field(
+    for_each: Fleet | None = Field(
         None,
-        description='Repeats the entry for each match of this pattern, such as "shop-{r}-{n}". The key and the other '
-        "values may use its variables.",
+        description='Repeats the entry for each match of a pattern, such as "shop-{r}-{n}", or for each row of a '
+        "list or a CSV file. The key and the other values may use the variables.",
     )
     excepted: BrokerSelectors | None = Field(None, alias="except", description="The brokers that `for_each` skips.")
     min_matches: Count | None = Field(
@@ -336,7 +334,7 @@ class TopologyFile(Model):
     ) = Field(None, description="Links between brokers. [a, b] is short for {between: [a, b]}.")
     groups: (
         Annotated[
-            dict[Id, Annotated[list[Selector], Takes("a list of links and brokers")] | None],
+            dict[Id, Annotated[list[Failing], Takes("a list of links and brokers")] | None],
             Takes("a mapping from groups to lists of links and brokers"),
         ]
         | None
@@ -438,6 +436,10 @@ def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:
     # The short form of a link takes the same ends as `between`.
     _, short_link = schema["properties"]["links"]["anyOf"][0]["items"]["anyOf"]
     short_link["items"] = schema["$defs"]["LinkEntry"]["properties"]["between"]["items"]
+    _allow_variables(schema["$defs"])
+    # A text or a mapping can have the shape of both a selector and a table.
+    fleet = schema["$defs"]["TopicEntry"]["properties"]["for_each"]["anyOf"][0]
+    fleet["anyOf"] = fleet.pop("oneOf")
     if choices := sorted(kinds):
         schema["$defs"]["BrokerEntry"]["properties"]["kind"]["anyOf"][0]["enum"] = choices
     return {
@@ -446,6 +448,21 @@ def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:
         **schema,
         "title": "momlint topology",
     }
+
+
+def _allow_variables(definitions: dict[str, Any]) -> None:
+    """Allow a variable such as ``"{ms}"`` for each number, boolean and keyword that a row can fill."""
+    for name in ("Broker", "Link", "Topic", "Filter", "Choice", "Guard", "LatencyBudget"):
+        pending = list(definitions[f"{name}Entry"]["properties"].values())
+        while pending:
+            value = pending.pop()
+            pending += [*value.get("anyOf", ()), *value.get("oneOf", ())]
+            if isinstance(value.get("additionalProperties"), dict):
+                pending.append(value["additionalProperties"])
+            if value.get("type") in ("number", "integer", "boolean") or "enum" in value:
+                typed = {key: value.pop(key) for key in list(value) if key not in ("title", "description", "default")}
+                value["anyOf"] = [typed, {"$ref": "#/$defs/Variable"}]
+    definitions["Variable"] = {"type": "string", "pattern": r"^\{[A-Za-z_][^{} ]*\}$"}
 
 
 def _drop_empty_defaults(schema: Any) -> None:

@@ -12,7 +12,9 @@ from momlint.base.spelling import nearest
 from momlint.model.topology.declared_values import DeclaredValues
 from momlint.model.topology.sections.selector_text import (
     ATTRIBUTE,
+    CompoundSelector,
     SelectorList,
+    as_compound,
     attribute_selector,
     has_selector_syntax,
 )
@@ -49,6 +51,9 @@ class BrokerIndex:
         self.brokers = brokers
         self.declared = declared or DeclaredValues({})
         self._selected: dict[tuple[str, tuple[tuple[str, str], ...]], Selected] = {}
+        #: The exceptions that had brokers to test, and those that removed one, as (selector, item of ``except``).
+        self.tried_exceptions: set[tuple[str, str]] = set()
+        self.used_exceptions: set[tuple[str, str]] = set()
 
     def is_selector(self, text: str) -> bool:
         """Return whether a text is more than a name. A declared name is never a pattern."""
@@ -56,7 +61,9 @@ class BrokerIndex:
 
     def is_name(self, text: str, bindings: Bindings) -> bool:
         """Return whether a text is a name, declared or not, once its bound variables are replaced."""
-        return not isinstance(text, SelectorList) and not self.is_selector(substitute(text, bindings))
+        if isinstance(text, (SelectorList, CompoundSelector)):
+            return False
+        return not self.is_selector(substitute(text, bindings))
 
     def select(self, selector: str, bindings: Bindings) -> Selected:
         """Return the brokers of one selector, which is not a `SelectorList`."""
@@ -66,17 +73,50 @@ class BrokerIndex:
         bound = {variable: bindings[variable] for variable in VARIABLE.findall(selector) if variable in bindings}
         cache_key = selector, tuple(bound.items())
         if cache_key not in self._selected:
-            selected: dict[str, list[Bindings]] = {}
-            for broker, _, _, values in self._matches(selector, bound):
-                if values not in selected.setdefault(broker, []):
-                    selected[broker].append(values)
+            compound = as_compound(selector)
+            selected = self._select_compound(compound, bound) if compound else self._select_simple(selector, bound)
             self._selected[cache_key] = {broker: selected[broker] for broker in self.in_order(selected)}
         return self._selected[cache_key]
+
+    def _select_simple(self, selector: str, bound: Bindings) -> Selected:
+        selected: dict[str, list[Bindings]] = {}
+        for broker, _, _, values in self._matches(selector, bound):
+            if values not in selected.setdefault(broker, []):
+                selected[broker].append(values)
+        return selected
+
+    def _select_compound(self, selector: CompoundSelector, bound: Bindings) -> Selected:
+        selected: dict[str, list[Bindings]] = {}
+        fewest = min((self.select(part, bound) for part in selector.parts), key=len)
+        for broker in fewest:
+            rows: list[Bindings] = [{}]
+            # A site or tag binds its variables before the name does, which may have several readings.
+            for part in reversed(selector.parts):
+                extended: list[Bindings] = []
+                for row in rows:
+                    extended += [{**row, **values} for values in self.select(part, {**bound, **row}).get(broker, ())]
+                rows = extended
+            rows = [row for row in rows if not self._is_excepted(broker, selector, {**bound, **row})]
+            if rows:
+                selected[broker] = rows
+        return selected
+
+    def _is_excepted(self, broker: str, selector: CompoundSelector, bindings: Bindings) -> bool:
+        self.tried_exceptions.update((selector, item) for item in selector.excepted)
+        used = [(selector, item) for item in selector.excepted if broker in self.select(item, bindings)]
+        self.used_exceptions.update(used)
+        return bool(used)
 
     def open_readings(self, selector: str, bindings: Bindings) -> Iterator[tuple[str, list[Bindings]]]:
         """Yield each name, site or tag that a selector can read in several ways, with these readings."""
         selected = self.select(selector, bindings)
         if all(row.items() <= self.declared.of(broker).items() for broker, rows in selected.items() for row in rows):
+            return
+        if compound := as_compound(selector):
+            for part in compound.parts:
+                for text, readings in self.open_readings(part, bindings):
+                    if text in selected or ATTRIBUTE.fullmatch(part):
+                        yield text, readings
             return
         for broker, text, pattern, _ in self._matches(selector, bindings):
             readings = self.declared.readings(broker, text, pattern, bindings)
@@ -100,7 +140,16 @@ class BrokerIndex:
 
     def advice_for(self, written: str, bindings: Bindings) -> str:
         """Return the help for a selector that matches nothing."""
+        if compound := as_compound(written):
+            for part in compound.parts:
+                if not self.select(part, bindings):
+                    return self.advice_for(part, bindings)
+            if self.select(CompoundSelector(compound.parts), bindings):
+                return "narrow `except`, which removes every match"
+            return "a broker must match all the keys; write a list of selectors for the brokers that match any"
         selector = substitute(written, bindings)
+        if self.is_selector(selector) and not has_selector_syntax(substitute(written, dict.fromkeys(bindings, "x"))):
+            return "write one name, because the value of a variable is never a pattern"
         if not ATTRIBUTE.fullmatch(selector) and (respelt := self._respelt(written, bindings)):
             return f"did you mean `{respelt}`?"
         if not self.is_selector(selector):

@@ -20,6 +20,9 @@ from momlint.source.utf8 import as_utf8
 #: Marks a Kubernetes object, a Kafka connector or a Terraform file.
 _PACKAGING = rb'(?m)^apiVersion:|"connector\.class"|^output "'
 
+#: The ending of a file that ``for_each`` can read.
+_TABLE_NAME = re.compile(rb"\.(?:csv|tsv|txt)", re.IGNORECASE)
+
 
 def units_of(
     files: Sequence[str], workspace: Workspace, known: Mapping[str, str] | None = None, *, supplements: bool = False
@@ -124,12 +127,12 @@ def files_of(unit: Unit, workspace: Workspace) -> set[str]:
 
 
 def _parts(topology: str, workspace: Workspace) -> list[str]:
-    """Return a topology file with its includes, broker configuration files and recovery tables."""
+    """Return a topology file with its includes, rows, broker configuration files and recovery tables."""
     from momlint.readers.inputs.opening import preview_topology
 
     files = [topology]
     data = b"" if topology == STDIN else as_utf8(workspace.topology_access(topology).read(topology))
-    if any(key in data for key in (b"include", b"config", b"recovery")):
+    if any(key in data for key in (b"include", b"config", b"recovery")) or _TABLE_NAME.search(data):
         opened = preview_topology(topology, workspace)
         files += [
             file

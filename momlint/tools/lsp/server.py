@@ -122,7 +122,8 @@ class MomlintServer:
         capabilities = self._server.client_capabilities.workspace
         watching = capabilities.did_change_watched_files if capabilities is not None else None
         if watching is not None and watching.dynamic_registration:
-            endings = ",".join(sorted({*_PACKAGING, "csv", "parquet", *(suffix[1:] for suffix in SUFFIXES)}))
+            tables = ("csv", "tsv", "txt", "parquet")
+            endings = ",".join(sorted({*_PACKAGING, *tables, *(suffix[1:] for suffix in SUFFIXES)}))
             patterns = [
                 f"**/*.{{{endings}}}",
                 *(f"**/{name}" for name in (*CONFIGURATIONS, *_COMPOSE_INPUTS, *_SETUP_INPUTS, ".gitignore")),

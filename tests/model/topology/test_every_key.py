@@ -14,7 +14,7 @@ import yaml
 from pydantic import BaseModel
 
 from momlint.model.topology.model import TopologyFile
-from momlint.model.topology.sections.selector_model import SiteSelectorEntry, TagSelectorEntry
+from momlint.model.topology.sections.selector_model import LinksBetweenEntry, SelectorEntry
 from tests.support.repositories import check, mosquitto, run, verdict, write
 
 
@@ -106,6 +106,8 @@ CASES = {
     "brokers.external": "brokers: {c: {<<external: true>>}}",
     "links": f"<<{BACK}>>",
     "links.id": "links: [{<<id: spare,>> from: c, to: a}], failures: {colours: {normal: [], down: [spare]}}",
+    "links.for_each": "links: [{for_each: [{n: <<a|b>>}], id: p, from: '{n}', to: c}]",
+    "brokers.except": "brokers: {'d{n}': {for_each: {n: 1..2}, external: true, <<except: [d1]>>}}",
     "links.between": "links: [{id: p, between: [a, <<b|c>>]}]",
     "links.from": "links: [{id: p, from: <<a|b>>, to: c}]",
     "links.to": "links: [{id: p, from: a, to: <<b|c>>}]",
@@ -287,8 +289,8 @@ OTHER_COMMANDS = {
 
 
 def keys_of(annotation: Any, prefix: str = "") -> Iterator[str]:
-    if annotation in (SiteSelectorEntry, TagSelectorEntry):
-        return  # test_selectors.py covers these.
+    if annotation in (LinksBetweenEntry, SelectorEntry):
+        return  # test_selectors.py and test_exceptions.py cover these.
     if isinstance(annotation, type) and issubclass(annotation, BaseModel):
         for name, field in annotation.model_fields.items():
             yield (key := f"{prefix}{field.alias or name}")

@@ -177,7 +177,7 @@ def test_reader_accepts_the_example() -> None:
 
 def _fields(schema: Any) -> Iterator[tuple[str, Any]]:
     for model in [schema, *schema["$defs"].values()]:
-        for name, field in model["properties"].items():
+        for name, field in model.get("properties", {}).items():
             yield f"{model['title']}.{name}", field
 
 

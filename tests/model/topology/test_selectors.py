@@ -99,7 +99,7 @@ def test_entries_share_their_forbidden_brokers():
         ('  "x-{a}": {for_each: {a: [1], ⟦b⟧: [1]}}', "MOM102", "does not use the variable `b`"),
         ('  ⟦"x-{a}-{b}"⟧: {for_each: {a: [1]}}', "MOM102", "`b` has no values"),
         ('  "x-{a}": {for_each: {⟦a: 5..1⟧}}', "MOM102", "is empty"),
-        ('  "x-{a}": {for_each: {⟦a: [1..5]⟧}}', "MOM102", "contains a range"),
+        ('  "x-{a}": {for_each: {⟦a: [1, 5..2]⟧}}', "MOM102", "is empty"),
         ('  "x-{a}": {for_each: {a: ⟦1-5⟧}}\nlinks: [[x-1, hq]]', "MOM102", "a range such as"),
         ('  "x-{a}": {for_each: {a: [1]}, site: ⟦{a}⟧}', "MOM102", 'write `"{a}"`'),
         ('  ⟦"x-{a}{b}"⟧: {for_each: {a: [1, 11], b: [11, 1]}}', "MOM103", "`x-111`"),

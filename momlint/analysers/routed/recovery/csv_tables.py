@@ -32,10 +32,8 @@ from momlint.analysers.routed.recovery.parts import (
 from momlint.analysers.routed.recovery.quoting import cell_name, split_names
 from momlint.base.access import Access, open_regular, too_large
 from momlint.base.phrasing import phrase
+from momlint.source.csv_text import HEADER_LINES, InvalidCsv, find_header, records
 
-#: The header must be within this many lines of the top.
-_HEADER_LINES = 20
-_DELIMITERS = ",;\t|"
 #: The maximum number of CSV rows, and of characters, in one batch.
 _CSV_ROWS = 1 << 16
 _CSV_TEXT = 1 << 23
@@ -72,24 +70,6 @@ def column_names(header: Iterable[str]) -> list[str]:
     return [cell.lower() if cell.lower() in missing else cell for cell in cells]
 
 
-def find_header(lines: Sequence[str]) -> tuple[int, str]:
-    """Return the index of the header line, and the delimiter. Default to the first line.
-
-    A line above the header may have only one filled cell, so that a data row is never skipped.
-    """
-    for delimiter in _DELIMITERS:
-        for index, line in enumerate(lines[:_HEADER_LINES]):
-            cells = [cell for cell in column_names(next(csv.reader([line], delimiter=delimiter))) if cell]
-            if len(cells) > 1:
-                if "broker" in cells:
-                    return index, delimiter
-                break
-    for delimiter in _DELIMITERS:
-        if lines and delimiter in lines[0]:
-            return 0, delimiter
-    return 0, ","
-
-
 def _encoding(data: BinaryIO) -> str:
     start = data.read(2)
     data.seek(0)
@@ -99,37 +79,25 @@ def _encoding(data: BinaryIO) -> str:
 def _csv_parts(stream: Iterable[str], names: TableNames) -> Iterator[RouteBatch]:
     """Yield batches of rows. At an invalid line, yield the earlier rows and then raise `Unreadable`."""
     lines = iter(stream)
-    top = list(islice(lines, _HEADER_LINES))
-    skipped, delimiter = find_header(top)
-    reader = csv.reader(chain(top[skipped:], lines), delimiter=delimiter, strict=True)
+    top = list(islice(lines, HEADER_LINES))
+    skipped, delimiter = find_header(top, ("broker",))
+    numbered = records(chain(top[skipped:], lines), delimiter, skipped)
     batch: list[tuple[int, list[str]]] = []
     characters = 0
     failure: Unreadable | None = None
     at: dict[str, int] = {}
     try:
-        columns = column_names(next(reader, []))
+        columns = column_names(next(numbered)[1])
         check_columns(columns, skipped + 1)
         at = {name: columns.index(name) for name in (*COLUMNS, EXCEPT) if name in columns}
-        # A quoted field can span lines. A record's position is its first line.
-        last_line = skipped + reader.line_num
-        for record in reader:
-            line, last_line = last_line + 1, skipped + reader.line_num
-            if not any(map(str.strip, record)):
-                continue
-            if len(record) != len(columns):
-                failure = Unreadable(
-                    phrase("csv-field-count", fields=len(record), columns=len(columns)),
-                    "put double quotes around any field that contains a comma",
-                    line,
-                )
-                break
+        for line, record in numbered:
             batch.append((line, record))
             characters += sum(map(len, record))
             if len(batch) == _CSV_ROWS or characters >= _CSV_TEXT:
                 yield _csv_part(batch, at, names)
                 batch, characters = [], 0
-    except csv.Error as error:
-        failure = Unreadable(phrase("invalid-csv", why=error), "", skipped + reader.line_num)
+    except InvalidCsv as error:
+        failure = Unreadable(error.message, error.help, error.line)
     if batch:
         yield _csv_part(batch, at, names)
     if failure is not None:

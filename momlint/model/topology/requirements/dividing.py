@@ -23,6 +23,7 @@ from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.membership import MEMBER_PREFIX
 from momlint.model.topology.requirements.client_entries import HopIndex, client_items, is_queue
+from momlint.model.topology.sections.selector_text import LinksBetween, SelectorList, items_of, selectors_in
 from momlint.model.topology.spellings import SCENARIO_PATHS
 from momlint.model.topology.takeover import ROLES, target_names
 from momlint.model.topology.validation.validate import Path, ValidatedDocument, changed
@@ -110,7 +111,8 @@ def written_names(documents: Sequence[ValidatedDocument]) -> set[str]:
         for section, names_of in _NAMES.items():
             names.update(name for key, value in _items(checked, section) for name in names_of(key, value))
         for section in _FAILING:
-            names.update(name for _, members in _items(checked, section) for name in members or ())
+            for _, members in _items(checked, section):
+                names.update(name for member in members or () for name in selectors_in(member))
         clients = [item for _, topic in _items(checked, ("topics",)) if topic for item in client_items(topic)]
         names.update(name for item in clients for name in (item.client, getattr(item, "broker", None)) if name)
         external.update(name for name, entry in _items(checked, ("brokers",)) if entry and entry.external)
@@ -269,7 +271,7 @@ class _Selection(NamedTuple):
                     for position, member in enumerate(members or ())
                     if member in groups or self._may_fail(member)
                 ]
-                values[path][name] = _only(members or [], keys, (*path, name), kept)
+                values[path][name] = [*map(self._narrowed, _only(members or [], keys, (*path, name), kept))]
         brokers = {name: entry for name, entry in _items(checked, ("brokers",)) if self._has(self.owners.get(name, ()))}
         values["brokers",] = brokers or None
         if not self.has_requirements:
@@ -283,12 +285,35 @@ class _Selection(NamedTuple):
         order = {name: rank for name, rank in checked.order.items() if emptied.isdisjoint((name, name.split(".")[0]))}
         return replace(checked, model=changed(checked.model, **fields), kept=kept, order=order)
 
+    def _with_both_ends(self, links: LinksBetween) -> list[int]:
+        """Return the candidates that have a broker of each end, and those of this topology if it has."""
+        first, second = (self._owners_of(end) for end in links.ends)
+        if first & self.numbers and second & self.numbers:
+            return list(self.numbers)
+        return list(first & second)
+
+    def _owners_of(self, end: str) -> set[int]:
+        return {number for name in items_of(end) for number in self.owners.get(name, ())}
+
+    def _narrowed(self, member: str) -> str:
+        """Return a member of a scenario or group without the ends of links that only other topologies have."""
+        if not isinstance(member, LinksBetween):
+            return member
+        ends = []
+        for end in member.ends:
+            own = [name for name in items_of(end) if name not in self.owners or self._has(self.owners[name])]
+            ends.append(SelectorList(own) if own else end)
+        return LinksBetween(ends)
+
     def _has(self, candidates: Sequence[int]) -> bool:
         """Return whether this topology has one of the candidates. An empty list belongs to the first topology."""
         return not self.numbers.isdisjoint(candidates) if candidates else self.is_first
 
     def _may_fail(self, member: str) -> bool:
         """Return whether a member of a scenario or group belongs here. A link's name starts with a broker's."""
+        if isinstance(member, LinksBetween):
+            # If no topology has both ends, the first one reports that.
+            return self._has(self._with_both_ends(member))
         prefixes = [member, *(member[: match.start()].rstrip() for match in re.finditer(r"\.|--|->", member))]
         return self._has(next((self.failing[name] for name in prefixes if name in self.failing), ()))
 

@@ -60,10 +60,10 @@ class ResolutionContext:
         )
 
     def distinct(self, places: Iterable[Place]) -> list[Place]:
-        """Return the first of the places that come from each written entry."""
-        by_origin: dict[Place, Place] = {}
+        """Return the first of the places that come from each written entry or cell."""
+        by_origin: dict[object, Place] = {}
         for place in places:
-            by_origin.setdefault(self.origins.written(place), place)
+            by_origin.setdefault(self.origins.cell_of(place) or self.origins.written(place), place)
         return list(by_origin.values())
 
     def source_index(self, number: int, path: Path, index: int) -> int:

@@ -17,6 +17,7 @@ from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolution.links import Links, endpoint_splits
 from momlint.model.topology.resolved import Colour, Group
+from momlint.model.topology.sections.selector_text import LinksBetween, items_of
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.validation.validate import Path
 
@@ -47,6 +48,8 @@ class Scenarios:
         self._partial_groups: set[str] = set()
         #: Names that refer to both a link and a broker.
         self._ambiguous_names: set[str] = set()
+        #: The written items with ``between`` that are reported as having no link.
+        self._without_links: set[Place] = set()
 
     def resolve_groups(self) -> None:
         """Read the shared-risk groups of all documents."""
@@ -180,6 +183,8 @@ class Scenarios:
 
     def _resolve_name(self, item: str, place: Place) -> _Failing | None:
         """Resolve a name by trying link ids, link endpoints, brokers, groups, connections and members, in order."""
+        if isinstance(item, LinksBetween):
+            return self._links_between(item, place)
         names = self._links.names
         links = names.by_given_id.get(item) or self._links.find_by_endpoints(item)
         if links and item in self._brokers.index:
@@ -226,6 +231,34 @@ class Scenarios:
             )
         return _Failing(tuple(links))
 
+    def _links_between(self, item: LinksBetween, place: Place) -> _Failing | None:
+        """Resolve the links that join two lists of brokers, or their virtual hosts. Report if there are none."""
+        sides: list[set[int]] = [set(), set()]
+        for side, end in enumerate(item.ends):
+            for name in items_of(end):
+                broker = self._brokers.look_up(name, place.document, (*place.path, "between", side))
+                if broker is None:
+                    return None
+                sides[side].update(self._brokers.nodes_of(broker))
+        fewer, more = sorted(sides, key=len)
+        links = [link for broker in fewer for other, link in self._links_at.get(broker, ()) if other in more]
+        written = self._context.origins.written(place)
+        if not links and "links" not in self._context.incomplete and written not in self._without_links:
+            self._without_links.add(written)
+            first, second = (listed(items_of(end)) for end in item.ends)
+            message = phrase("no-link-between", first=first, second=second)
+            self._context.drafts.append(Draft("MOM108", place, message, "correct the selectors, or remove the item"))
+        return _Failing(tuple(links)) if links else None
+
+    @cached_property
+    def _links_at(self) -> dict[int, list[tuple[int, int]]]:
+        """Index the other end and the number of each link by both its brokers."""
+        index: dict[int, list[tuple[int, int]]] = {}
+        for number, link in enumerate(self._links.declared):
+            index.setdefault(link.tail, []).append((link.head, number))
+            index.setdefault(link.head, []).append((link.tail, number))
+        return index
+
     @cached_property
     def _connections(self) -> dict[str, dict[str, list[int]]]:
         """Index the links of each connection by its name, and by each part of that name that follows a dot."""
@@ -251,6 +284,8 @@ class Scenarios:
     def _record_unknown(self, item: str, place: Place) -> None:
         """Record a name that is not a link, broker or group."""
         names = self._links.names
+        if isinstance(item, LinksBetween):
+            return  # it is already reported
         if place.path[0] == "failures" and "groups" in self._context.lost:
             return  # it may be a group that could not be read
         splits = [*endpoint_splits(item, "--"), *endpoint_splits(item, "->")]

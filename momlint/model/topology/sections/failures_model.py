@@ -25,7 +25,7 @@ from momlint.model.topology.sections.forms import (
     tolerated_case_form,
 )
 from momlint.model.topology.sections.kinds import Count, Formula, Id, Model, Path, Takes, Text
-from momlint.model.topology.sections.selector_model import ByName, BySite, ByTag, Selector
+from momlint.model.topology.sections.selector_model import ByAttributes, ByName, Failing, Selector
 
 _SCENARIO_LIST = reworded("a list of failure scenarios", "a list of colours")
 _SCENARIO_MAPPING = reworded("a mapping from scenarios to what has failed", "a mapping from colours to what has failed")
@@ -34,7 +34,7 @@ _MOST_CASES = 16
 
 _TargetList = Annotated[list[Selector], Field(min_length=1), Tag("\0list"), Takes("a list of broker ids, at least one")]
 Adopters = Annotated[
-    ByName | BySite | ByTag | _TargetList, Discriminator(selector_or_list_form), Takes("an id, or a list of ids")
+    ByName | ByAttributes | _TargetList, Discriminator(selector_or_list_form), Takes("an id, or a list of ids")
 ]
 
 
@@ -115,7 +115,7 @@ class SplitTakeoverEntry(Model):
 
 
 TakeoverEntry = Annotated[
-    ByName | BySite | ByTag | _TargetList | Annotated[SplitTakeoverEntry, Tag("\0split")],
+    ByName | ByAttributes | _TargetList | Annotated[SplitTakeoverEntry, Tag("\0split")],
     Discriminator(takeover_form),
     Takes(reworded("an id, a list of ids, or {publishers: …, subscribers: …}", "an id, or a list of ids")),
 ]
@@ -129,7 +129,7 @@ _ToleratedCases = Annotated[
     Tag("\0list"),
 ]
 Scenarios = Annotated[
-    dict[Id, Annotated[list[Selector], Takes("a list of links, brokers and groups")] | None], Takes(_SCENARIO_MAPPING)
+    dict[Id, Annotated[list[Failing], Takes("a list of links, brokers and groups")] | None], Takes(_SCENARIO_MAPPING)
 ]
 
 

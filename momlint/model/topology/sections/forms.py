@@ -18,8 +18,14 @@ LARGEST_NUMBER = 1e15
 MAX_DIGITS = 15
 #: The largest count of hops, links or brokers (the int32 maximum).
 LARGEST_COUNT = 2**31 - 1
-#: An inclusive range in the `for_each` of a broker.
+#: An inclusive range in a mapping of `for_each`.
 RANGE = r"[0-9]{1,18}\.\.[0-9]{1,18}"
+#: The path of a table in `for_each`.
+TABLE_PATH = r"\.([cCtT][sS][vV]|[tT][xX][tT])$"
+#: A topic's `for_each` with one of these endings is meant as a file.
+_SHEET_ENDINGS = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".ods")
+#: The keys of a selector, and the plurals that users write by mistake.
+SELECTOR_KEYS = frozenset({"name", "site", "sites", "tag", "tags", "except"})
 
 
 def read_number(value: Any) -> int | float:
@@ -101,10 +107,47 @@ def by_direction_form(value: Any) -> str:
 
 
 def selector_form(value: Any) -> str:
-    """Return the union tag for a selector. A misspelt attribute gets the tag of the key that it resembles."""
-    if isinstance(value, dict) and value.keys() & {"site", "sites"}:
-        return "\0site"
-    return "\0tag" if isinstance(value, dict) and value.keys() & {"tag", "tags"} else "\0broker"
+    """Return the union tag for a selector."""
+    return "\0attributes" if isinstance(value, dict) and value.keys() & SELECTOR_KEYS else "\0broker"
+
+
+def failing_form(value: Any) -> str:
+    """Return the union tag for an item of a colour or group: a name, a selector, or the links between two."""
+    is_links = isinstance(value, dict) and value.keys() & {"between", "from", "to"}
+    return "\0links" if is_links else selector_form(value)
+
+
+def filter_form(value: Any) -> str:
+    """Return the union tag for an item of a link's `topics`, which is a filter alone or a mapping."""
+    return "\0text" if isinstance(value, str) else "\0mapping"
+
+
+def table_form(value: Any) -> str:
+    """Return the union tag for `for_each`: a file, a list of rows, or one mapping of variables."""
+    if isinstance(value, str):
+        return "\0file"
+    return "\0rows" if isinstance(value, list) else "\0variables"
+
+
+def is_table(for_each: Any) -> bool:
+    """Return whether the `for_each` of a topic is a table. A selector there has a variable, and a row has none."""
+    if isinstance(for_each, str):
+        return for_each.lower().endswith(_SHEET_ENDINGS) and "{" not in for_each
+    if isinstance(for_each, dict):
+        has_list = any(isinstance(value, list) for key, value in for_each.items() if key != "except")
+        return (has_list or not for_each.keys() <= SELECTOR_KEYS) and not _binds_variable(for_each)
+    if not isinstance(for_each, list) or not for_each:
+        return False
+    return all(isinstance(item, dict) and not _binds_variable(item) for item in for_each)
+
+
+def _binds_variable(mapping: dict[Any, Any]) -> bool:
+    return any("{" in str(mapping[key]) for key in mapping.keys() & SELECTOR_KEYS)
+
+
+def fleet_form(value: Any) -> str:
+    """Return the union tag for the `for_each` of a topic, which is a table or a selector."""
+    return "\0table" if is_table(value) else "\0selector"
 
 
 def selector_or_list_form(value: Any) -> str:

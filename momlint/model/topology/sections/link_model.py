@@ -1,9 +1,10 @@
 """Defines the brokers and links of the topology file format as pydantic models."""
 
 # pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.
-from typing import Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias
 
 from pydantic import (
+    AfterValidator,
     BeforeValidator,
     ConfigDict,
     Discriminator,
@@ -13,18 +14,19 @@ from pydantic import (
     model_validator,
 )
 
+from momlint.base.phrasing import reworded
 from momlint.model.topology.sections.forms import (
     LARGEST_NUMBER,
     by_direction_form,
+    filter_form,
     has_ends,
     read_float,
 )
 from momlint.model.topology.sections.kinds import Count, Flag, Id, Model, Path, Takes, Text
-from momlint.model.topology.sections.selector_model import BrokerSelectors, Selectors, Variables
+from momlint.model.topology.sections.selector_model import BrokerSelectors, Ends, Rows, Selectors
 from momlint.model.topology.syntaxes import Syntax
 
 BrokerIds = Annotated[list[Id], Takes("a list of broker ids")]
-Ends = Annotated[list[Selectors], Field(min_length=2, max_length=2), Takes("a list of two broker ids")]
 Texts = Annotated[list[Text], Takes("a list of strings")]
 TopicNames = Annotated[list[Id], Takes("a list of topic names")]
 
@@ -102,6 +104,20 @@ class FilterEntry(Model):
     )
 
 
+def _filter_entry(text: str) -> FilterEntry:
+    return FilterEntry.model_construct(filter=text)
+
+
+if TYPE_CHECKING:
+    Filter: TypeAlias = FilterEntry
+else:
+    Filter = Annotated[
+        Annotated[Id, AfterValidator(_filter_entry), Tag("\0text")] | Annotated[FilterEntry, Tag("\0mapping")],
+        Discriminator(filter_form),
+        Takes(reworded("a topic filter, or a mapping such as {filter: …, add: …}", "another kind of value")),
+    ]
+
+
 class ChoiceEntry(Model):
     """Makes a link one of several alternatives, of which the broker picks one for each message."""
 
@@ -120,10 +136,13 @@ class ChoiceEntry(Model):
 class BrokerEntry(Model):
     """The attributes of a broker. All are optional."""
 
-    for_each: Variables | None = Field(
+    for_each: Rows | None = Field(
         None,
-        description="Declares a broker for each combination of these variables, which the name and the attributes use "
-        "as {n}. Give each a list, or a range that is padded to the width of its first number.",
+        description="Declares a broker for each row of a list or a CSV file, or for each combination of the lists and "
+        "ranges in a mapping. The name and the attributes use the variables as {n}.",
+    )
+    excepted: BrokerSelectors | None = Field(
+        None, alias="except", description="The brokers of `for_each` that do not exist."
     )
     neighbours: BrokerSelectors | None = Field(None, description="All brokers to which this broker has a two-way link.")
     publishes: TopicNames | None = Field(None, description="All topics that have a publisher at this broker.")
@@ -195,6 +214,11 @@ class LinkEntry(Model):
         alias="to",
         description="The broker where a one-way link ends, or a selector.",
     )
+    for_each: Rows | None = Field(
+        None,
+        description="Repeats the link for each row of a list or a CSV file. The other values use the columns as {hub}. "
+        "An empty cell in an end skips the link.",
+    )
     cost: Costs = Field(
         1.0,
         description="The link's cost for shortest-path routing, greater than 0, in any unit. Give one number, or one "
@@ -212,8 +236,10 @@ class LinkEntry(Model):
     connection: Id | None = Field(
         None, description="Bridged topologies: the connection that the link belongs to, for split horizon."
     )
-    topics: Annotated[list[FilterEntry], Takes("a list such as {filter: …, strip: …, add: …}")] | None = Field(
-        None, description="Bridged topologies: the topics that the link forwards. Defaults to all topics."
+    topics: Annotated[list[Filter], Takes("a list such as {filter: …, strip: …, add: …}")] | None = Field(
+        None,
+        description="Bridged topologies: the topics that the link forwards. Defaults to all topics. "
+        '"a/#" is short for {filter: "a/#"}.',
     )
     max_hops: Count | None = Field(
         None, description="Bridged topologies: a message can cross this link only within its first `max_hops` hops."

@@ -3,45 +3,73 @@
 # pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
-from pydantic import AfterValidator, Discriminator, Field, Tag, WithJsonSchema
+from pydantic import AfterValidator, ConfigDict, Discriminator, Field, Tag, WithJsonSchema
 
-from momlint.model.topology.sections.forms import RANGE, one_or_list_form, selector_form, selector_or_list_form
-from momlint.model.topology.sections.kinds import Id, Model, Takes
-from momlint.model.topology.sections.selector_text import SelectorList, attribute_selector
+from momlint.base.phrasing import reworded
+from momlint.model.topology.sections.forms import (
+    RANGE,
+    TABLE_PATH,
+    failing_form,
+    fleet_form,
+    one_or_list_form,
+    selector_form,
+    selector_or_list_form,
+    table_form,
+)
+from momlint.model.topology.sections.kinds import Id, Model, Takes, Text
+from momlint.model.topology.sections.selector_text import (
+    CompoundSelector,
+    LinksBetween,
+    SelectorList,
+    attribute_selector,
+)
 
 
-class SiteSelectorEntry(Model):
-    """Selects the brokers of one site."""
+class AttributesEntry(Model):
+    """Selects the brokers that match all its keys. Each value may be a pattern, and may use a variable."""
 
-    site: Id = Field(description="The `site` of the brokers. It may use a variable.")
+    model_config = ConfigDict(json_schema_extra={"minProperties": 1})
 
-
-class TagSelectorEntry(Model):
-    """Selects the brokers with one tag."""
-
-    tag: Id = Field(description="One of the `tags` of the brokers. It may use a variable.")
+    name: Id = Field("", description="The name of the brokers.")
+    site: Id = Field("", description="The `site` of the brokers.")
+    tag: Id = Field("", description="One of the `tags` of the brokers.")
 
 
-def _site_text(entry: SiteSelectorEntry) -> str:
-    return attribute_selector("site", entry.site)
-
-
-def _tag_text(entry: TagSelectorEntry) -> str:
-    return attribute_selector("tag", entry.tag)
+def _selector_text(entry: AttributesEntry) -> str:
+    parts = [entry.name] if entry.name else []
+    parts += [attribute_selector(key, value) for key, value in (("site", entry.site), ("tag", entry.tag)) if value]
+    excepted = getattr(entry, "excepted", ())
+    return parts[0] if len(parts) == 1 and not excepted else CompoundSelector(parts or ["*"], excepted)
 
 
 if TYPE_CHECKING:
     ByName: TypeAlias = str
-    BySite: TypeAlias = str
-    ByTag: TypeAlias = str
+    _Excepted: TypeAlias = str
+else:
+    ByName = Annotated[Id, Tag("\0broker")]
+    _Excepted = Annotated[
+        ByName | Annotated[AttributesEntry, AfterValidator(_selector_text), Tag("\0attributes")],
+        Discriminator(selector_form),
+        Takes("an id"),
+    ]
+
+
+class SelectorEntry(AttributesEntry):
+    """Selects the brokers that match all its keys, without some of them."""
+
+    excepted: Annotated[list[_Excepted], Takes("a list of broker ids")] = Field(
+        default_factory=list, alias="except", description="The brokers to leave out."
+    )
+
+
+if TYPE_CHECKING:
+    ByAttributes: TypeAlias = str
     Selector: TypeAlias = str
     Selectors: TypeAlias = str
 else:
-    ByName = Annotated[Id, Tag("\0broker")]
-    BySite = Annotated[SiteSelectorEntry, AfterValidator(_site_text), Tag("\0site")]
-    ByTag = Annotated[TagSelectorEntry, AfterValidator(_tag_text), Tag("\0tag")]
+    ByAttributes = Annotated[SelectorEntry, AfterValidator(_selector_text), Tag("\0attributes")]
     #: A name, a pattern or an attribute.
-    Selector = Annotated[ByName | BySite | ByTag, Discriminator(selector_form), Takes("an id")]
+    Selector = Annotated[ByName | ByAttributes, Discriminator(selector_form), Takes("an id")]
     _Union = Annotated[
         list[Selector],
         Field(min_length=1),
@@ -50,7 +78,30 @@ else:
         Takes("a list of broker ids, at least one"),
     ]
     #: A selector, or a list of them, where one broker can stand.
-    Selectors = Annotated[ByName | BySite | ByTag | _Union, Discriminator(selector_or_list_form), Takes("an id")]
+    Selectors = Annotated[ByName | ByAttributes | _Union, Discriminator(selector_or_list_form), Takes("an id")]
+
+Ends = Annotated[list[Selectors], Field(min_length=2, max_length=2), Takes("a list of two broker ids")]
+
+
+class LinksBetweenEntry(Model):
+    """Selects links in a colour or group."""
+
+    between: Ends = Field(description="Two selectors. Every link that joins their brokers fails, in both directions.")
+
+
+def _links_text(entry: LinksBetweenEntry) -> str:
+    return LinksBetween(entry.between)
+
+
+if TYPE_CHECKING:
+    Failing: TypeAlias = str
+else:
+    #: An item of a colour or group.
+    Failing = Annotated[
+        ByName | ByAttributes | Annotated[LinksBetweenEntry, AfterValidator(_links_text), Tag("\0links")],
+        Discriminator(failing_form),
+        Takes("an id"),
+    ]
 
 BrokerSelectors = Annotated[list[Selector], Takes("a list of broker ids")]
 _VALUES = "a list of values, or a range such as 001..200"
@@ -61,3 +112,25 @@ Values = Annotated[
     Takes(_VALUES),
 ]
 Variables = Annotated[dict[Id, Values], Field(min_length=1), Takes("a mapping such as {n: 001..200}")]
+_Cell = Annotated[
+    Annotated[Text | None, Tag("\0one")] | Annotated[list[Id], Field(min_length=1), Tag("\0list")],
+    Discriminator(one_or_list_form),
+    Takes("a value, a range or a list of values"),
+]
+_Row = Annotated[dict[Id, _Cell], Takes("a row such as {id: 7, hub: oslo}")]
+#: The value of `for_each`.
+Rows = Annotated[
+    Annotated[Variables, Tag("\0variables")]
+    | Annotated[list[_Row], Field(min_length=1), Tag("\0rows")]
+    | Annotated[str, Field(pattern=TABLE_PATH), Tag("\0file")],
+    Discriminator(table_form),
+    Takes(
+        reworded("a mapping such as {n: 001..200}, a list of rows, or a CSV file", "a mapping such as {n: 001..200}")
+    ),
+]
+#: The value of `for_each` in a topic.
+Fleet = Annotated[
+    Annotated[Selectors, Tag("\0selector"), Takes("a broker name with a variable, such as site{n}")]
+    | Annotated[Rows, Tag("\0table")],
+    Discriminator(fleet_form),
+]

@@ -9,9 +9,13 @@
     a: {publishes: [t]}        topics: {t: {publishers: [a]}}
 
 `shapes` converts the first three before a document is validated. The others wait until all includes are read, because
-their names may be in several files: `broker_ranges` declares the brokers, `selecting` expands the selectors, and then
-`neighbours` and `topics` convert the lists of the brokers. `variables` warns of a selector that may not mean what its
-author thinks, and `link_overrides` applies the exceptions to a pattern's links.
+their names may be in several files:
+
+1. `row_tables` opens each table, `row_columns` finds its columns, and `row_values` checks the cells.
+2. `broker_ranges` declares the brokers.
+3. `selecting` expands the selectors. `variables`, `row_selectors` and `exceptions` report one that may not mean what
+   its author thinks, and `link_overrides` applies the exceptions to a pattern's links.
+4. `neighbours` and `topics` convert the lists of the brokers.
 
 Start with `origins`. The parsed files never change, and `Origins` maps each place in the long form back to them.
 """

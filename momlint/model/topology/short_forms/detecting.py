@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
+from momlint.model.topology.sections.forms import is_table
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.takeover import ROLES, target_names
+from momlint.model.topology.validation.validate import Path, ValidatedDocument
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import TopologyFile
@@ -27,7 +29,26 @@ def has_selectors(model: TopologyFile) -> bool:
         for items in (topic.publishers, topic.subscribers, topic.never, topic.never_others):
             if any(isinstance(item, str) and "{" in item for item in items or ()):
                 return True
+    if any(link.for_each for link in model.links or ()):
+        return True
     return any(map(has_selector_syntax, _references(model)))
+
+
+def entries_with_tables(checked: ValidatedDocument) -> Iterator[tuple[Path, Any]]:
+    """Yield the path and model of each broker, link and topic whose ``for_each`` is a table."""
+    model = checked.model
+    if model is None:
+        return
+    for name, broker in (model.brokers or {}).items():
+        if broker and broker.for_each:
+            yield ("brokers", name), broker
+    links = model.links or ()
+    for index, link in zip(checked.kept.get(("links",), range(len(links))), links, strict=False):
+        if link.for_each:
+            yield ("links", index), link
+    for name, topic in (model.topics or {}).items():
+        if topic and topic.for_each and is_table(topic.for_each):
+            yield ("topics", name), topic
 
 
 def _references(model: TopologyFile) -> Iterator[str]:

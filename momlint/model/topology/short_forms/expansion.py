@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, TypeVar
 
@@ -11,8 +12,9 @@ from pydantic import BaseModel
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft, Place
-from momlint.model.topology.sections.selector_text import ATTRIBUTE, SelectorList
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.topology.rows import USED_BY_ENTRY, Row
+from momlint.model.topology.sections.selector_text import CompoundSelector, SelectorList, is_by_attribute
 from momlint.model.topology.selectors import BrokerIndex, Selected
 from momlint.model.topology.short_forms.origins import Match, Origins
 from momlint.model.topology.validation.validate import Path, ValidatedDocument, changed
@@ -29,7 +31,9 @@ def substituted(value: T, bindings: Bindings) -> T:
     """Return a validated value with the bound variables replaced in every string. Unchanged parts are shared."""
     result: Any = value
     if isinstance(value, SelectorList):
-        result = SelectorList(substitute(item, bindings) for item in value.items)
+        result = SelectorList(substituted(item, bindings) for item in value.items)
+    elif isinstance(value, CompoundSelector):
+        result = CompoundSelector(substituted([*value.parts], bindings), substituted([*value.excepted], bindings))
     elif isinstance(value, str):
         return substitute(result, bindings)  # type: ignore[return-value]
     elif isinstance(value, list):
@@ -54,6 +58,11 @@ def variables_in(value: object) -> Iterator[str]:
         yield from variables_in(list(value.items()))
     elif isinstance(value, BaseModel):
         yield from variables_in(list(vars(value).values()))
+
+
+def has_empty_value(text: str, bindings: Bindings) -> bool:
+    """Return whether a text uses a variable whose cell is empty."""
+    return any(bindings.get(name) == "" for name in VARIABLE.findall(text))
 
 
 class Expansion:
@@ -94,6 +103,17 @@ class Expansion:
         self.may_lack_brokers = may_lack_brokers
         self._size = 0
         self._reported: set[tuple[Place, str]] = set()
+        self._reported_cells: set[object] = set()
+        self._row: Row | None = None
+
+    @contextmanager
+    def in_row(self, row: Row | None) -> Iterator[None]:
+        """Locate the findings and matches of a block in a row of the entry, if there is one."""
+        self._row = row
+        try:
+            yield
+        finally:
+            self._row = None
 
     def place(self, *path: str | int) -> Place:
         """Return the place of an entry in the document."""
@@ -111,7 +131,7 @@ class Expansion:
 
     def add_match(self, path: Path, written: Path, name: str, total: int) -> None:
         """Record that the entry at `written` stands for the one at `path`."""
-        self.origins.add_match(self.place(*path), Match(self.place(*written), name, total))
+        self.origins.add_match(self.place(*path), Match(self.place(*written), name, total, self._row))
 
     def select(self, selector: str, bindings: Bindings, place: Place) -> Selected | None:
         """Return the brokers of a selector or of a `SelectorList`. Report one that matches nothing, and return None.
@@ -121,13 +141,15 @@ class Expansion:
         if isinstance(selector, SelectorList):
             union: dict[str, Sequence[Bindings]] = {}
             for index, item in enumerate(selector.items):
+                if has_empty_value(item, bindings):
+                    continue
                 selected = self.select(item, bindings, self.place(*place.path, index))
                 if selected is None:
                     return None
                 for name, rows in selected.items():
                     if name not in union:
                         union[name] = rows
-                    elif ATTRIBUTE.fullmatch(item):
+                    elif is_by_attribute(item):
                         union[name] = [*union[name], *(row for row in rows if row and row not in union[name])]
             unknown = [name for name in union if name not in self.brokers.brokers]
             return {name: union[name] for name in (*self.brokers.in_order(union.keys() - unknown), *unknown)}
@@ -135,7 +157,8 @@ class Expansion:
         if selected:
             return selected
         name = substitute(selector, bindings)
-        if self.brokers.is_name(selector, bindings) and (name == selector or not self.knows_all_names):
+        is_written = name == selector or (self._row is not None and self._row.locate(place) is not None)
+        if self.brokers.is_name(selector, bindings) and (is_written or not self.knows_all_names):
             return {name: [{}]}
         self.report_unmatched(selector, bindings, place)
         return None
@@ -154,9 +177,15 @@ class Expansion:
 
     def report(self, code: str, place: Place, message: str, help_: str, *, warned: bool = False) -> None:
         """Report a mistake once, however many matches of the entry have it."""
-        if (place, code) not in self._reported:
-            self._reported.add((place, code))
-            self.checked.drafts.append(Draft(code, place, message, help_, warned=warned))
+        cell = self._row.locate(place) if self._row else None
+        if (place, code) in self._reported or cell in self._reported_cells:
+            return
+        self._reported.add((place, code))
+        draft = Draft(code, place, message, help_, warned=warned)
+        if cell is not None:
+            self._reported_cells.add(cell)
+            draft = replace(draft, place=place._replace(setting=cell), related=[RelatedDraft(place, USED_BY_ENTRY)])
+        self.checked.drafts.append(draft)
 
     def has_finding(self, path: Path) -> bool:
         """Return whether the latest finding is in the written entry at `path`, which has just been expanded."""
@@ -179,9 +208,12 @@ class Expansion:
 
     def refuse_size(self, limit: int, what: str, place: Place) -> None:
         """Report an entry with which the expansion exceeds a limit."""
+        if self.checked.is_too_large:
+            return
         self.checked.is_too_large = True
         message = phrase("expansion-too-large", limit=f"{limit:,}", what=what)
-        self.report("MOM102", place, message, "narrow the selectors, for example with a variable that they share")
+        help_ = "narrow the selectors, for example with a variable that they share"
+        self.checked.drafts.append(Draft("MOM102", place, message, help_))
 
     def lose(self, section: str) -> None:
         """Mark a section as lacking an entry, so that references to its names are not reported."""

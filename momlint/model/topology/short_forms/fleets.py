@@ -1,7 +1,7 @@
 """Expands the entries of ``topics`` that have ``for_each`` or selectors, and checks ``min_matches``.
 
 For example, ``for_each: "site{n}"`` repeats an entry for the brokers ``site1`` and ``site2``, and replaces ``{n}`` in
-its key and values. The matching brokers are called a fleet.
+its key and values. The matching brokers are called a fleet. A table repeats the entry for each row instead.
 
 A pattern whose only wildcard is ``*`` stays in its list. Resolution matches it once for all entries, and also against
 the deployed names of brokers.
@@ -9,17 +9,22 @@ the deployed names of brokers.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Place
+from momlint.model.topology.empty_requirements import empty_requirement
 from momlint.model.topology.resolved import UNLISTED
-from momlint.model.topology.sections.selector_text import ATTRIBUTE, items_of
+from momlint.model.topology.rows import Row
+from momlint.model.topology.sections.forms import is_table
+from momlint.model.topology.sections.selector_text import is_by_attribute, items_of
 from momlint.model.topology.selectors import BrokerIndex
+from momlint.model.topology.short_forms.exceptions import idle_exception
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
 from momlint.model.topology.short_forms.list_selectors import shared_bindings
+from momlint.model.topology.short_forms.row_selectors import filled_sides, names_any, usable_rows
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.validation.validate import Path, changed
 
@@ -28,6 +33,8 @@ if TYPE_CHECKING:
 
 _LISTS = ("publishers", "subscribers", "never", "never_others")
 _TEXTS = ("topic", "arrives_as", "tags")
+#: The most publishers and subscribers in the expanded topics of one document.
+MAX_ENDS = 10_000_000
 
 
 class _Mistake(NamedTuple):
@@ -39,10 +46,18 @@ class _Mistake(NamedTuple):
     help: str
 
 
+class _Member(NamedTuple):
+    """One match of an entry: its name, its values, and its row if ``for_each`` is a table."""
+
+    name: str
+    bindings: Bindings
+    row: Row | None = None
+
+
 class _Fleet(NamedTuple):
     """The first broker of ``for_each`` with each set of values, and the entry's mistake if it has one."""
 
-    members: list[tuple[str, Bindings]]
+    members: list[_Member]
     mistake: _Mistake | None = None
 
 
@@ -52,6 +67,8 @@ class _Items(NamedTuple):
     items: list[Any]
     positions: list[int]
     is_whole: bool
+    #: The number of brokers that the items stand for.
+    size: int
 
 
 class FleetExpander:
@@ -64,6 +81,7 @@ class FleetExpander:
         self._topics: dict[str, TopicEntry | None] = {}
         # The expanded lists of the current entry, by their key and the values of their variables.
         self._lists: dict[tuple[str | None, ...], _Items] = {}
+        self._ends = 0
 
     def expand(self) -> None:
         """Replace each entry by those that it stands for."""
@@ -73,20 +91,34 @@ class FleetExpander:
                 continue
             self._lists.clear()
             sides = self._sides(key, entry)
-            rows = self._rows(key, entry)
-            if not rows:
+            has_table = ("topics", key) in self._expansion.checked.rows
+            members = self._table_members(key, entry, sides) if has_table else self._fleet_members(key, entry)
+            matches = self._matches(key, entry, members)
+            if not matches:
                 self._topics[key] = None
                 self._expansion.checked.partial_topics.add(key)
                 self._expansion.checked.incomplete.add("topics")
-            for match, bindings in rows:
-                self._add(key, entry, match, bindings, len(rows))
-            if rows and not self._expansion.has_finding(("topics", key)):
-                # Queues and clients may have variables in their names.
-                named = [item for role in _LISTS for item in getattr(entry, role) or () if not isinstance(item, str)]
-                texts = [entry.topic or key, entry.arrives_as, named]
-                check_variables(self._expansion, sides, texts=texts, labels=[key, entry.tags])
+            for name, bindings, row in matches:
+                with self._expansion.in_row(row):
+                    self._add(key, row.model if row else entry, name, bindings, len(matches))
+                if self._expansion.checked.is_too_large:
+                    return
+            if matches:
+                self._check_variables(key, entry, sides, [member.bindings for member in members] if has_table else [{}])
         if self._written:
             self._expansion.model.topics = self._topics
+
+    def _check_variables(
+        self, key: str, entry: TopicEntry, sides: Sequence[Side], all_given: Sequence[Bindings]
+    ) -> None:
+        variables = set(variables_in([side.selector for side in sides]))
+        # Queues and clients may have variables in their names.
+        named = [item for role in _LISTS for item in getattr(entry, role) or () if not isinstance(item, str)]
+        texts = [entry.topic or key, entry.arrives_as, named]
+        for given in all_given:
+            if variables <= given.keys() or self._expansion.has_finding(("topics", key)):
+                return
+            check_variables(self._expansion, sides, texts=texts, labels=[key, entry.tags], given=given)
 
     def _needs_expansion(self, entry: TopicEntry) -> bool:
         if entry.for_each or entry.excepted or entry.min_matches:
@@ -97,7 +129,7 @@ class FleetExpander:
         """Return the selectors of an entry. Call it before the lists are expanded."""
         expansion = self._expansion
         sides = []
-        if entry.for_each:
+        if isinstance(entry.for_each, str) and not is_table(entry.for_each):
             sides.append(
                 Side(entry.for_each, Place(expansion.number, ("topics", key, "for_each"), "value"), "for_each")
             )
@@ -108,8 +140,44 @@ class FleetExpander:
                     sides.append(Side(item, place, role, selects_others=role in ("never", "never_others")))
         return sides
 
-    def _rows(self, key: str, entry: TopicEntry) -> list[tuple[str, Bindings]]:
-        """Return the name and the bindings of each match of an entry. A mistake may leave none."""
+    def _table_members(self, key: str, entry: TopicEntry, sides: Sequence[Side]) -> list[_Member]:
+        """Return the rows of an entry, without those that name a broker of ``except``."""
+        expansion, path = self._expansion, ("topics", key)
+        written = expansion.checked.rows[path]
+        rows = usable_rows(expansion, written, sides)
+        if rows is None or not written:
+            return []
+        filled = filled_sides(written[0], sides)
+        excepted = self._excepted(
+            key, entry, {substitute(side.selector, row.values) for row in rows for side in filled}
+        )
+        rows = [row for row in rows if not names_any(row, filled, excepted)]
+        if not rows:
+            place, why = expansion.place(*path).key, phrase("all-rows-excepted")
+            expansion.checked.drafts.append(empty_requirement(place, key, why, "narrow `except`, or remove the entry"))
+        elif len(rows) < (least := max(row.model.min_matches or 0 for row in rows)):
+            message = phrase("too-few-matches", brokers=counted(len(rows), "row"), least=least)
+            help_ = "restore the missing row, or lower `min_matches`"
+            expansion.report("MOM104", expansion.place(*path, "min_matches"), message, help_)
+        return [_Member(" ".join(row.values.values()), row.values, row) for row in rows]
+
+    def _excepted(self, key: str, entry: TopicEntry, fleet: Collection[str]) -> set[str]:
+        """Return the brokers of ``except``, and report each item that has none in the `fleet`."""
+        expansion, path = self._expansion, ("topics", key, "except")
+        excepted: set[str] = set()
+        for index, selector in expansion.indexed(path, entry.excepted or ()):
+            selected = expansion.brokers.select(selector, {})
+            excepted.update(selected)
+            if not expansion.knows_all_names or expansion.may_lack_brokers:
+                continue
+            if not selected:
+                expansion.report_unmatched(selector, {}, expansion.place(*path, index))
+            elif selected.keys().isdisjoint(fleet):
+                expansion.checked.drafts.append(idle_exception(expansion.place(*path, index), selector, ()))
+        return excepted
+
+    def _fleet_members(self, key: str, entry: TopicEntry) -> list[_Member]:
+        """Return the matches of a selector in ``for_each``. An entry without one has a single member."""
         expansion = self._expansion
         for brokers in self._scopes:
             members, mistake = _fleet(entry, brokers)
@@ -118,24 +186,28 @@ class FleetExpander:
         if mistake is not None and not (mistake.code == "MOM104" and expansion.may_lack_brokers):
             place = Place(expansion.number, ("topics", key, mistake.key), "value")
             expansion.report(mistake.code, place, mistake.message, mistake.help)
-        if expansion.knows_all_names and entry.for_each:
-            for index, selector in expansion.indexed(("topics", key, "except"), entry.excepted or ()):
-                if not expansion.brokers.select(selector, {}):
-                    expansion.report_unmatched(selector, {}, expansion.place("topics", key, "except", index))
+        if not isinstance(entry.for_each, str):
+            return [_Member("", {})]
+        fleet = {broker for item in items_of(entry.for_each) for broker in expansion.brokers.select(item, {})}
+        if fleet:
+            self._excepted(key, entry, fleet)
+        return members
+
+    def _matches(self, key: str, entry: TopicEntry, members: Sequence[_Member]) -> list[_Member]:
+        """Repeat each member for the values of the variables that the lists bind. A mistake may leave none."""
+        expansion = self._expansion
         uses = list(variables_in([key, [getattr(entry, name) for name in (*_LISTS, *_TEXTS)]]))
         selectors = [selector for selector in _selectors(entry) if expansion.brokers.is_selector(selector)]
-        rows: list[tuple[str, Bindings]] = []
-        if entry.for_each is None:
-            members = [("", {})]
-        for broker, bindings in members:
+        matches: list[_Member] = []
+        for broker, bindings, table_row in members:
             extended = shared_bindings(expansion, [bindings], selectors, uses, ("topics", key))
             for row in extended or ():
                 more_values = [value for name, value in row.items() if name not in bindings]
-                rows.append((" ".join(filter(None, (broker, *more_values))), row))
-            if extended is None or len(self._topics) + len(rows) > MAX_NAMED_ENTRIES:
+                matches.append(_Member(" ".join(filter(None, (broker, *more_values))), row, table_row))
+            if extended is None or len(self._topics) + len(matches) > MAX_NAMED_ENTRIES:
                 expansion.refuse_size(MAX_NAMED_ENTRIES, "entries", expansion.place("topics", key).key)
                 return []
-        return rows
+        return matches
 
     def _add(self, key: str, entry: TopicEntry, match: str, bindings: Bindings, total: int) -> None:
         """Add the entry for one match. If its key is taken, the key becomes a label."""
@@ -146,18 +218,22 @@ class FleetExpander:
         fields = {field: substituted(getattr(entry, field), bindings) for field in _TEXTS}
         if name != filter_ and not fields["topic"]:
             fields["topic"] = filter_
-        if expansion.knows_all_names:
+        if expansion.knows_all_names and ("topics", key) not in checked.rows:
             expansion.warn_of_unbound([name, fields], list(bindings), expansion.place("topics", key).key)
         is_whole = key not in checked.partial_topics
         for role in _LISTS:
             if getattr(entry, role):
                 listed = self._list(getattr(entry, role), bindings, ("topics", key, role))
                 fields[role] = listed.items
+                if role in ("publishers", "subscribers"):
+                    self._ends += listed.size
                 positions = listed.positions
                 if role == "subscribers":
                     positions = self._distinct_positions(positions, ("topics", name, role))
                 expansion.set_positions(("topics", name, role), positions, ("topics", key, role))
                 is_whole = is_whole and listed.is_whole
+        if self._ends > MAX_ENDS:
+            expansion.refuse_size(MAX_ENDS, "publishers and subscribers", expansion.place("topics", key).key)
         self._topics[name] = changed(entry, for_each=None, excepted=None, min_matches=None, **fields)
         if match:
             expansion.add_match(("topics", name), ("topics", key), match, total)
@@ -191,7 +267,9 @@ class FleetExpander:
                 is_whole = is_whole and bool(new_items)
                 expanded += new_items
                 positions += [index] * len(new_items)
-            self._lists[cache_key] = _Items(expanded, positions, is_whole)
+            names = [item if isinstance(item, str) else getattr(item, "broker", None) or "" for item in expanded]
+            size = sum(len(self._expansion.brokers.select(name, {})) if "*" in name else 1 for name in names)
+            self._lists[cache_key] = _Items(expanded, positions, is_whole, size)
         return self._lists[cache_key]
 
     def _items(self, item: Any, bindings: Bindings, place: Place) -> list[Any]:
@@ -220,9 +298,9 @@ class FleetExpander:
 
 def _fleet(entry: TopicEntry, brokers: BrokerIndex) -> _Fleet:
     """Match the ``for_each`` of an entry, and compare the number of its brokers with ``min_matches``."""
-    members: list[tuple[str, Bindings]] = []
+    members: list[_Member] = []
     matched: set[str] = set()
-    if entry.for_each is None:
+    if not isinstance(entry.for_each, str):
         if entry.excepted:
             message = phrase("requirement-needs-key", key="except", needed="for_each")
             return _Fleet([], _Mistake("MOM102", "except", message, "add `for_each`, or remove `except`"))
@@ -241,13 +319,13 @@ def _fleet(entry: TopicEntry, brokers: BrokerIndex) -> _Fleet:
                 help_ = "correct it; `momlint inspect` lists the brokers"
                 return _Fleet([], _Mistake("MOM104", "for_each", message, help_))
             for broker, rows in selected.items():
-                if broker in excepted or (broker in matched and not ATTRIBUTE.fullmatch(selector)):
+                if broker in excepted or (broker in matched and not is_by_attribute(selector)):
                     continue
                 for bindings in rows:
                     if frozenset(bindings.items()) not in seen:
                         seen.add(frozenset(bindings.items()))
                         label = " ".join((broker, *bindings.values())) if broker in matched else broker
-                        members.append((label, bindings))
+                        members.append(_Member(label, bindings))
                     matched.add(broker)
     if len(matched) < (entry.min_matches or 0):
         message = phrase("too-few-matches", brokers=counted(len(matched), "broker"), least=entry.min_matches)

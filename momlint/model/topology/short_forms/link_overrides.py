@@ -4,7 +4,7 @@
     - {between: [hq, shop-7], latency_ms: 600}
 
 gives ``shop-7`` one link, with a cost of 2 and 600 ms. An entry with ``id``, ``connection`` or ``topics`` is a link of
-its own.
+its own. A row that names both brokers overrides a pattern too, and an entry without rows overrides that row.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
+from momlint.model.topology.rows import Row
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.validation.validate import changed
 
@@ -47,17 +48,42 @@ class _Link:
 def apply_overrides(expansions: Sequence[Expansion]) -> None:
     """Apply the overrides of all documents, whose links are expanded, and remove their entries."""
     documents: list[list[_Link]] = []
-    overrides: dict[frozenset[str], _Link] = {}
-    generated: list[_Link] = []
+    of_patterns: list[_Link] = []
+    of_rows: list[_Link] = []
+    written: list[_Link] = []
     for expansion in expansions:
         indexed = expansion.indexed(("links",), expansion.model.links or ())
         documents.append([_Link(expansion, index, entry) for index, entry in indexed])
         for link in documents[-1]:
-            if expansion.origins.is_match(expansion.place("links", link.index)):
-                generated.append(link)
-            elif not (link.entry.id or link.entry.connection) and link.entry.topics is None:
-                # A repeated entry stays a link, which resolution reports as a duplicate.
-                overrides.setdefault(link.directions, link)
+            match = expansion.origins.match_at(expansion.place("links", link.index))
+            if match is None:
+                written.append(link)
+            elif match.row is not None and _names_both_ends(match.row, expansion):
+                of_rows.append(link)
+            else:
+                of_patterns.append(link)
+    _override(of_patterns, of_rows)
+    _override([link for link in (*of_patterns, *of_rows) if not link.is_merged], written)
+    for expansion, links in zip(expansions, documents, strict=True):
+        if links:
+            expansion.model.links = [link.entry for link in links if not link.is_merged]
+            expansion.set_positions(("links",), [link.index for link in links if not link.is_merged], ("links",))
+
+
+def _names_both_ends(row: Row, expansion: Expansion) -> bool:
+    ends = row.model.between or (row.model.source, row.model.target)
+    return all(expansion.brokers.is_name(end, row.values) for end in ends)
+
+
+def _override(generated: Sequence[_Link], named: Sequence[_Link]) -> None:
+    """Merge each of the `named` links into the `generated` ones between its brokers."""
+    if not generated:
+        return
+    overrides: dict[frozenset[str], _Link] = {}
+    for link in named:
+        if not (link.entry.id or link.entry.connection) and link.entry.topics is None:
+            # A repeated entry stays a link, which resolution reports as a duplicate.
+            overrides.setdefault(link.directions, link)
     if not overrides:
         return
     by_ends: dict[frozenset[str], list[_Link]] = {}
@@ -67,15 +93,11 @@ def apply_overrides(expansions: Sequence[Expansion]) -> None:
     for override in sorted(overrides.values(), key=lambda link: not link.entry.between):
         candidates = by_ends.get(frozenset(override.ends), ())
         _apply(override, [link for link in candidates if link.directions & override.directions])
-    for expansion, links in zip(expansions, documents, strict=True):
-        if links:
-            expansion.model.links = [link.entry for link in links if not link.is_merged]
-            expansion.set_positions(("links",), [link.index for link in links if not link.is_merged], ("links",))
 
 
 def _apply(override: _Link, links: Sequence[_Link]) -> None:
     """Change the stated keys of the `links` that share a direction with an override."""
-    keys = override.entry.model_fields_set - _ENDS
+    keys = override.entry.model_fields_set - _ENDS - {"for_each"}
     covered = {direction for link in links for direction in link.directions}
     for link in links:
         override.is_merged = True
@@ -129,5 +151,5 @@ def _report_one_way(override: _Link) -> None:
     expansion = override.expansion
     message = phrase("one-way-override", end=override.ends[0], other_end=override.ends[1])
     help_ = "write `between` to change both directions, or give both entries an `id` to add a link"
-    expansion.report("MOM102", expansion.place("links", override.index), message, help_)
+    expansion.report("MOM102", expansion.origins.written(expansion.place("links", override.index)), message, help_)
     expansion.checked.incomplete.add("links")

@@ -1,4 +1,4 @@
-"""Expands the links whose ends or ``alternatives`` are selectors.
+"""Expands the links that have rows, or whose ends or ``alternatives`` are selectors.
 
 For each match of the first end, the second end is matched with its bindings. So ``["pop-{z}-*", "core-{z}-*"]`` links
 the brokers within each zone.
@@ -9,14 +9,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.name_patterns import Bindings
+from momlint.base.name_patterns import Bindings, substitute
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
 from momlint.model.topology.empty_requirements import empty_requirement
+from momlint.model.topology.rows import Row
 from momlint.model.topology.sections.selector_text import ATTRIBUTE, SelectorList
 from momlint.model.topology.selectors import BrokerIndex, Selected
 from momlint.model.topology.short_forms.expansion import MAX_ENTRIES, Expansion, substituted, variables_in
 from momlint.model.topology.short_forms.failover_selectors import failover_targets, report_two_patterns, target_sides
+from momlint.model.topology.short_forms.origins import Match
+from momlint.model.topology.short_forms.row_selectors import usable_rows
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.validation.validate import Path, changed
 
@@ -25,16 +28,28 @@ if TYPE_CHECKING:
 
 
 class _Pair(NamedTuple):
-    """The ends of one link, and each set of values with which the entry joins them."""
+    """The ends of one link, and each set of values with which the entry joins them.
+
+    `table_row` is its row of ``for_each``, if the entry has one.
+    """
 
     tail: str
     head: str
     rows: list[Bindings]
+    table_row: Row | None = None
 
     @property
     def bindings(self) -> Bindings:
         """Return the values for the link's attributes, on which all `rows` agree."""
         return self.rows[0]
+
+
+class _Start(NamedTuple):
+    """A broker at the first end, with its `values` and the brokers that these select at the second end."""
+
+    tail: str
+    values: Bindings
+    heads: Selected
 
 
 def expand_links(expansion: Expansion, first_free: int) -> None:
@@ -43,7 +58,7 @@ def expand_links(expansion: Expansion, first_free: int) -> None:
     indices: list[int] = []
     for index, entry in expansion.indexed(("links",), expansion.model.links or ()):
         expander = _LinkExpander(expansion, entry, ("links", index))
-        if any(map(expansion.brokers.is_selector, expander.ends)):
+        if entry.for_each or any(map(expansion.brokers.is_selector, expander.ends)):
             matches = expander.matches(first_free)
             links += matches
             indices += range(first_free, first_free + len(matches))
@@ -76,6 +91,7 @@ class _LinkExpander:
             key_path = (*path, "alternatives", key)
             self._sides.append(Side(key, expansion.place(*key_path).key, "alternatives"))
             self._sides += target_sides(expansion, targets, key_path)
+        self._rows = expansion.checked.rows.get(path, [])
         self._has_links = False
         # The keys of `alternatives` that have matched an end.
         self._used_keys: set[str] = set()
@@ -83,80 +99,128 @@ class _LinkExpander:
     def matches(self, first_index: int) -> list[LinkEntry]:
         """Return the links of the entry. A mistake leaves none."""
         expansion, entry = self._expansion, self._entry
-        template = changed(entry, between=[], source="", target="", alternatives=None)
-        used = sorted(set(variables_in(template)))
+        used = sorted(set(variables_in(_attributes(entry))))
         pairs = self._pairs(used)
         if pairs is None:
             expansion.lose("links")
             return []
         # Links share their attributes if these use the same values.
-        attributes: dict[tuple[str | None, ...], LinkEntry] = {}
+        attributes: dict[tuple[object, ...], LinkEntry] = {}
         links = []
-        for index, pair in enumerate(pairs, first_index):
-            values = tuple(map(pair.bindings.get, used))
+        for index, (pair, name) in enumerate(zip(pairs, self._names(pairs), strict=True), first_index):
+            model = pair.table_row.model if pair.table_row else entry
+            values = (id(model), *map(pair.bindings.get, used))
             if values not in attributes:
-                attributes[values] = substituted(template, pair.bindings)
+                attributes[values] = substituted(_attributes(model), pair.bindings)
             if entry.between:
                 link = changed(attributes[values], between=[pair.tail, pair.head])
             else:
                 link = changed(attributes[values], source=pair.tail, target=pair.head)
-            links.append(self.with_alternatives(link, pair, ("links", index)))
+            with expansion.in_row(pair.table_row):
+                links.append(self.with_alternatives(link, pair, ("links", index)))
+                expansion.add_match(("links", index), self._path, name, len(pairs))
+        if not entry.for_each:
+            self._check_pattern(pairs, links)
+        self._locate_listed_ends(pairs, first_index)
+        return links if self._has_unique_ids(pairs, links) else []
+
+    def _check_pattern(self, pairs: Sequence[_Pair], links: Sequence[LinkEntry]) -> None:
+        """Report an entry without rows that leaves a variable unbound, or makes no link."""
+        expansion, place = self._expansion, self._expansion.place(*self._path)
         if pairs:
-            first = next(iter(attributes.values()))
-            expansion.warn_of_unbound(first, list(pairs[0].bindings), expansion.place(*self._path))
+            expansion.warn_of_unbound(_attributes(links[0]), list(pairs[0].bindings), place)
         elif not any("*" in end or ATTRIBUTE.search(end) for end in self.ends):  # A mesh may have only one broker.
             help_ = "write `*` in place of a variable to link the brokers to each other"
-            draft = empty_requirement(expansion.place(*self._path), self.ends[1], phrase("paired-with-itself"), help_)
-            expansion.checked.drafts.append(draft)
-        for index, name in enumerate(self._names(pairs), first_index):
-            expansion.add_match(("links", index), self._path, name, len(pairs))
-        self._locate_listed_ends(pairs, first_index)
-        return links if self._has_unique_ids(links) else []
+            expansion.checked.drafts.append(empty_requirement(place, self.ends[1], phrase("paired-with-itself"), help_))
 
     def _pairs(self, in_attributes: Sequence[str]) -> list[_Pair] | None:
-        """Return the links. Two brokers get several if their tags differ in the variables `in_attributes`."""
+        """Return the links. Two brokers get several if their rows or tags give them different attributes."""
         expansion = self._expansion
-        tails = expansion.select(self.ends[0], {}, self._end_places[0])
-        if tails is None:
+        rows: Sequence[Row | None] | None = [None]
+        if self._entry.for_each:
+            rows = usable_rows(expansion, self._rows, self._sides)
+        if rows is None:
             return None
         # Count the links first, so that too many are refused before any is made.
-        used = sorted(set(variables_in(self.ends[1])))
+        starts_by_row = []
+        for row in rows:
+            with expansion.in_row(row):
+                starts = self._starts(row.values if row else {})
+            if starts is None:
+                return None
+            starts_by_row.append((row, starts))
+        pairs: dict[tuple[object, ...], _Pair] = {}
+        for row, starts in starts_by_row:
+            self._add_pairs(pairs, row, starts, in_attributes)
+        return list(pairs.values())
+
+    def _starts(self, given: Bindings) -> list[_Start] | None:
+        """Match both ends with the values of one row. Return None after a mistake, or for too many links."""
+        expansion = self._expansion
+        tails = expansion.select(self.ends[0], given, self._end_places[0])
+        if tails is None:
+            return None
+        used = list(variables_in(self.ends[1]))
         heads_by_values: dict[tuple[str | None, ...], Selected] = {}
-        starts = [(tail, bindings) for tail, rows in tails.items() for bindings in rows]
+        starts = []
         count = 0
-        for _, bindings in starts:
-            values = tuple(map(bindings.get, used))
-            if values not in heads_by_values:
-                heads = expansion.select(self.ends[1], bindings, self._end_places[1])
-                if heads is None:
-                    return None
-                heads_by_values[values] = heads
-            count += len(heads_by_values[values])
+        for tail, tail_rows in tails.items():
+            for tail_values in tail_rows:
+                bindings = {**given, **tail_values} if tail_values else given
+                values = tuple(map(bindings.get, used))
+                if values not in heads_by_values:
+                    heads = expansion.select(self.ends[1], bindings, self._end_places[1])
+                    if heads is None:
+                        return None
+                    heads_by_values[values] = heads
+                starts.append(_Start(tail, bindings, heads_by_values[values]))
+                count += len(heads_by_values[values])
             if count // 2 > MAX_ENTRIES:
                 break
         is_mesh = bool(self._entry.between) and self.ends[0] == self.ends[1]
-        if not expansion.fits(count // 2 if is_mesh else count, expansion.place(*self._path)):
-            return None
-        pairs: dict[tuple[str | None, ...], _Pair] = {}
+        return starts if expansion.fits(count // 2 if is_mesh else count, expansion.place(*self._path)) else None
+
+    def _add_pairs(
+        self,
+        pairs: dict[tuple[object, ...], _Pair],
+        row: Row | None,
+        starts: Sequence[_Start],
+        in_attributes: Sequence[str],
+    ) -> None:
+        """Add the links of one row to `pairs`, by their ends and the values of their attributes."""
+        is_two_way = bool(self._entry.between)
+        is_directed = any(isinstance(value, dict) for value in (self._entry.cost, self._entry.latency_ms))
+        model = id(row.model) if row else None
         joined: set[tuple[str, str]] = set()
-        for tail, tail_values in starts:
-            for head, rows in heads_by_values[tuple(map(tail_values.get, used))].items():
-                if tail == head or (self._entry.between and (head, tail) in joined):
+        for tail, tail_values, heads in starts:
+            for head, head_rows in heads.items():
+                if (tail == head and not self._is_one_link(row)) or (is_two_way and (head, tail) in joined):
                     continue
                 joined.add((tail, head))
-                for head_values in rows:
-                    row = {**tail_values, **head_values}
-                    key = (tail, head, *map(row.get, in_attributes))
-                    pairs.setdefault(key, _Pair(tail, head, [])).rows.append(row)
-        return list(pairs.values())
+                for head_values in head_rows:
+                    bindings = {**tail_values, **head_values}
+                    values = (model, *map(bindings.get, in_attributes))
+                    key = (tail, head, values)
+                    if row and is_two_way and not is_directed and (head, tail, values) in pairs:
+                        key = (head, tail, values)
+                    pairs.setdefault(key, _Pair(tail, head, [], row)).rows.append(bindings)
+
+    def _is_one_link(self, row: Row | None) -> bool:
+        """Return whether a row without lists names both ends. It is then a mistake if they are one broker."""
+        if row is None or not all(isinstance(cell, str) for cell in row.entry.table.rows[row.number]):
+            return False
+        return all(self._expansion.brokers.is_name(end, row.values) for end in self.ends)
 
     def check_variables(self) -> None:
         """Warn of a misspelt or ambiguous variable, unless the entry has another finding."""
         expansion, entry = self._expansion, self._entry
-        if not any(variables_in([self.ends, entry.alternatives])) or expansion.has_finding(self._path):
-            return
-        labels = changed(entry, between=[], source="", target="", alternatives=None, topics=None)
-        check_variables(expansion, self._sides, texts=entry.topics, labels=labels)
+        variables = set(variables_in([self.ends, entry.alternatives]))
+        all_given = [row.values for row in self._rows] if entry.for_each else [{}]
+        for given in all_given:
+            if variables <= given.keys() or expansion.has_finding(self._path):
+                return
+            labels = changed(_attributes(entry), topics=None)
+            check_variables(expansion, self._sides, texts=entry.topics, labels=labels, given=given)
 
     def _names(self, pairs: Sequence[_Pair]) -> list[str]:
         """Name each match after the end that differs between the links, or else after both ends."""
@@ -171,20 +235,27 @@ class _LinkExpander:
         for side, (selector, place) in enumerate(zip(self.ends, self._end_places, strict=True)):
             if not isinstance(selector, SelectorList):
                 continue
-            positions = {item: position for position, item in enumerate(selector.items)}
             for index, pair in enumerate(pairs, first_index):
                 name = pair.head if side else pair.tail
-                if name in positions and name not in self._expansion.brokers.brokers:
+                if name in self._expansion.brokers.brokers:
+                    continue
+                positions = {substitute(item, pair.bindings): number for number, item in enumerate(selector.items)}
+                if name in positions:
                     end = self._expansion.place("links", index, *place.path[2:])
-                    self._expansion.origins.add(end, self._expansion.place(*place.path, positions[name]))
+                    item = self._expansion.place(*place.path, positions[name])
+                    if pair.table_row is None:
+                        self._expansion.origins.add(end, item)
+                    else:
+                        self._expansion.origins.add_match(end, Match(item, name, len(pairs), pair.table_row))
 
-    def _has_unique_ids(self, links: Sequence[LinkEntry]) -> bool:
+    def _has_unique_ids(self, pairs: Sequence[_Pair], links: Sequence[LinkEntry]) -> bool:
         ids: set[str] = set()
-        for link in links:
+        for pair, link in zip(pairs, links, strict=True):
             if link.id and link.id in ids:
                 place = Place(self._expansion.number, (*self._path, "id"), "value")
                 help_ = "use the variables of the ends in `id`, or remove it"
-                self._expansion.report("MOM105", place, phrase("duplicate-link-id", link=link.id), help_)
+                with self._expansion.in_row(pair.table_row):
+                    self._expansion.report("MOM105", place, phrase("duplicate-link-id", link=link.id), help_)
                 self._expansion.lose("links")
                 return False
             ids.add(link.id)
@@ -243,3 +314,8 @@ class _LinkExpander:
                 place = self._expansion.place(*self._path, "alternatives", key).key
                 help_ = f"write `{self.ends[0]}` or `{self.ends[1]}`"
                 self._expansion.report("MOM102", place, phrase("not-an-endpoint", end=key), help_)
+
+
+def _attributes(entry: LinkEntry) -> LinkEntry:
+    """Return a link without the keys that select brokers or rows."""
+    return changed(entry, between=[], source="", target="", alternatives=None, for_each=None)

@@ -10,6 +10,7 @@ from itertools import chain
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import phrase
+from momlint.model.topology.sections.selector_text import CompoundSelector, LinksBetween, SelectorList, selectors_in
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, variables_in
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.spellings import SCENARIO_KEYS
@@ -68,6 +69,7 @@ def _expand_section(
             continue
         written = (*path, key)
         indexed = expansion.indexed(written, items)
+        selectors = [selector for item in selectors for selector in selectors_in(item)]
         rows = shared_bindings(expansion, [{}], selectors, list(variables_in([key, items])), written)
         # Rows with one name make one entry, so a key without a variable gets all their brokers.
         members: dict[str, dict[str, int]] = {}
@@ -75,17 +77,9 @@ def _expand_section(
         for row in rows or ():
             names = members.setdefault(substitute(key, row), {})
             for index, item in indexed:
-                text = substitute(item, row)
-                selected = {} if text in other_names else expansion.brokers.select(item, row)
-                is_whole = is_whole and expansion.fits(len(selected), expansion.place(*written))
-                if not selected and text not in other_names and expansion.brokers.select(text, {}):
-                    # The text matches only brokers that have other values.
-                    expansion.report_unmatched(item, row, expansion.place(*written, index))
-                    is_whole = False
-                if not is_whole:
-                    break
-                # Resolution looks an unmatched item up as a link or a member, or else reports it.
-                for name in selected or [text]:
+                failing = _failing(expansion, item, row, (*written, index), other_names) if is_whole else None
+                is_whole = failing is not None
+                for name in failing or ():
                     names.setdefault(name, index)
         if is_whole:
             _check_variables(expansion, indexed, written)
@@ -104,14 +98,45 @@ def _expand_section(
     return expanded
 
 
+def _failing(
+    expansion: Expansion, item: str, bindings: Bindings, path: Path, other_names: Collection[str]
+) -> Collection[str] | None:
+    """Return the names that one item of a colour or group stands for, or None after a mistake."""
+    entry = expansion.place(*path[:-1])
+    if isinstance(item, LinksBetween):
+        ends = []
+        for side, end in enumerate(item.ends):
+            brokers = expansion.select(end, bindings, expansion.place(*path, "between", side))
+            if brokers is None or not expansion.fits(len(brokers), entry):
+                return None
+            ends.append(SelectorList(brokers))
+        # Only resolution knows the links of `neighbours` and of broker files.
+        return [LinksBetween(ends)]
+    text = substitute(item, bindings)
+    if text in other_names:
+        return [text]
+    if selected := expansion.brokers.select(item, bindings):
+        return selected if expansion.fits(len(selected), entry) else None
+    # The text may match brokers that have other values.
+    if isinstance(item, CompoundSelector) or expansion.brokers.select(text, {}):
+        expansion.report_unmatched(item, bindings, expansion.place(*path))
+        return None
+    # Resolution looks an unmatched item up as a link or a member, or else reports it.
+    return [text]
+
+
 def _check_variables(expansion: Expansion, items: Sequence[tuple[int, str]], path: Path) -> None:
     """Warn of a misspelt or ambiguous variable in the colour or group at `path`."""
     key = str(path[-1])
     bound = dict.fromkeys(variables_in(items), "")
     expansion.warn_of_unbound(substitute(key, bound), list(bound), expansion.place(*path).key)
     # Under a key without a variable, the brokers of all values fail together.
-    if VARIABLE.search(key) and not expansion.has_finding(path):
-        sides = [Side(item, expansion.place(*path, index), role=item) for index, item in items]
+    sides = []
+    for index, item in items:
+        if VARIABLE.search(key) or isinstance(item, LinksBetween):
+            ends = item.ends if isinstance(item, LinksBetween) else (item,)
+            sides += [Side(end, expansion.place(*path, index), role=end) for end in ends]
+    if sides and not expansion.has_finding(path):
         check_variables(expansion, sides, labels=key)
 
 
@@ -126,7 +151,8 @@ def expand_neighbours(expansion: Expansion) -> None:
         is_whole = True
         for index, item in expansion.indexed(path, entry.neighbours):
             place = expansion.origins.written(expansion.place(*path, index))
-            selected = expansion.select(item, expansion.brokers.declared.of(broker), place)
+            with expansion.in_row(expansion.origins.broker_rows.declared.get(broker)):
+                selected = expansion.select(item, expansion.brokers.declared.of(broker), place)
             if selected is None or not expansion.fits(len(selected), place):
                 is_whole = False
                 continue

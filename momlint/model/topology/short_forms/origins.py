@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Mapping
 from typing import NamedTuple, TypeAlias
 
-from momlint.findings import Place
+from momlint.findings import Place, Span
+from momlint.model.topology.rows import Row
 
 _Key: TypeAlias = tuple[int, tuple[str | int, ...]]
 
@@ -16,6 +17,14 @@ class Match(NamedTuple):
     entry: Place
     name: str
     total: int
+    row: Row | None = None
+
+
+class BrokerRows(NamedTuple):
+    """The row of each broker that a ``for_each`` has `declared` or `excepted`. A row has its entry and its values."""
+
+    declared: dict[str, Row]
+    excepted: dict[str, Row]
 
 
 class Origins:
@@ -24,6 +33,7 @@ class Origins:
     def __init__(self) -> None:
         self._written: dict[_Key, Place] = {}
         self._matches: dict[_Key, Match] = {}
+        self.broker_rows = BrokerRows({}, {})
 
     def add(self, place: Place, written: Place) -> None:
         """Record that `place`, and everything below it, is written at `written`."""
@@ -34,10 +44,13 @@ class Origins:
         self._written[place.document, place.path] = match.entry
         self._matches[place.document, place.path] = match
 
-    def add_siblings(self, entry: Place, names: Collection[str]) -> None:
-        """Record that a written entry stands for those with the keys `names` in the same mapping."""
-        document, section, total = entry.document, entry.path[:-1], len(names)
-        matches = {(document, (*section, name)): Match(entry, name, total) for name in names}
+    def add_brokers(self, entry: Place, rows: Mapping[str, Row]) -> None:
+        """Record that a written entry of ``brokers`` stands for the brokers of some rows."""
+        self.broker_rows.declared.update(rows)
+        document, total = entry.document, len(rows)
+        matches: dict[_Key, Match] = {
+            (document, ("brokers", name)): Match(entry, name, total, row) for name, row in rows.items()
+        }
         self._matches.update(matches)
         self._written.update(dict.fromkeys(matches, entry))
 
@@ -46,9 +59,9 @@ class Origins:
         """Return whether a selector or a ``for_each`` has made an entry."""
         return bool(self._matches)
 
-    def is_match(self, place: Place) -> bool:
-        """Return whether a selector or a ``for_each`` has made the entry at exactly this place."""
-        return (place.document, place.path) in self._matches
+    def match_at(self, place: Place) -> Match | None:
+        """Return the match if a selector or a ``for_each`` has made the entry at exactly this place."""
+        return self._matches.get((place.document, place.path))
 
     def written(self, place: Place) -> Place:
         """Return where `place` is written. For a link ``[a, b]``, ``links.0.between.1`` is at ``links.0.1``."""
@@ -57,6 +70,13 @@ class Origins:
     def match_of(self, place: Place) -> Match | None:
         """Return the match that contains `place`, or None if the place is written for itself alone."""
         return self._follow(place)[1] if self._matches else None
+
+    def cell_of(self, place: Place) -> tuple[str, Span] | None:
+        """Return the file and span of the cell or row that fills a place, if one does."""
+        if place.setting is not None or not self._matches:
+            return None
+        written, match = self._follow(place)
+        return match.row.locate(written) if match and match.row else None
 
     def _follow(self, place: Place) -> tuple[Place, Match | None]:
         """Follow the origins of a place, because one short form may contain another."""

@@ -8,6 +8,7 @@ from momlint.base.name_patterns import Bindings
 from momlint.model.topology.declared_values import DeclaredValues
 from momlint.model.topology.selectors import Attributes, BrokerIndex
 from momlint.model.topology.short_forms.broker_lists import first_free_link
+from momlint.model.topology.short_forms.exceptions import report_idle_exceptions
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.short_forms.failover_selectors import expand_among, expand_takeover
 from momlint.model.topology.short_forms.fleets import FleetExpander
@@ -39,8 +40,8 @@ def expand_selectors(
             declared.setdefault(name, entry)
             has_config = has_config or bool(entry and entry.config)
     by_broker: dict[str, Bindings] = {}
-    for checked in documents:
-        by_broker.update(checked.declared_values)
+    for name, row in origins.broker_rows.declared.items():
+        by_broker[name] = {variable: value for variable, value in row.values.items() if value}
     values = DeclaredValues(by_broker)
     scopes = [BrokerIndex({name: declared.get(name) for name in sorted(names)}, values) for names in deployed]
     scopes = scopes or [BrokerIndex(declared, values)]
@@ -69,6 +70,7 @@ def expand_selectors(
         expand_failure_lists(expansion, other_names)
         expand_takeover(expansion, exact_keys, takeover_patterns)
         expand_among(expansion)
+        report_idle_exceptions(expansion, checked, scopes)
         expanded.append(expansion.checked)
         expansions.append(expansion)
     apply_overrides(expansions)

@@ -10,6 +10,7 @@ from typing import TypeGuard
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.topology.sections.forms import SELECTOR_KEYS
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.validation.quick import is_null
@@ -101,7 +102,7 @@ def _is_end(node: Node) -> bool:
 
 
 def _is_attribute(node: Node) -> bool:
-    return isinstance(node, MappingNode) and any(node.get(key) for key in ("site", "sites", "tag", "tags"))
+    return isinstance(node, MappingNode) and any(node.get(key) for key in SELECTOR_KEYS)
 
 
 def _scalar(text: str) -> ScalarNode:

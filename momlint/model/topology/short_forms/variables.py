@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cached_property
+from itertools import permutations
 from typing import NamedTuple
 
 from momlint.base.name_patterns import MAX_READINGS, VARIABLE, Bindings
@@ -55,7 +56,7 @@ def check_variables(
     if expansion.may_lack_brokers:
         return
     entry = _Entry(expansion, sides, texts, labels, given or {})
-    if not entry.report_misspelt():
+    if not (entry.report_column() or entry.report_misspelt()):
         entry.report_ambiguous()
 
 
@@ -104,6 +105,25 @@ class _Entry:
             if name in own:
                 agreements.add(own[name] == value)
         return agreements == {True}
+
+    def report_column(self) -> bool:
+        """Report an unshared variable that is a column of another side's brokers. Return whether there is one."""
+        for side, other in permutations(self._sides, 2):
+            # `line-{p}-{n}` belongs to one `plant-{p}`, whatever else the plant's row has.
+            if side.role == other.role or set(self._variables(other)) <= set(self._variables(side)):
+                continue
+            broker = min(self._selected(other, {}))
+            row = self._expansion.origins.broker_rows.declared.get(broker)
+            if row is None or not row.entry.has_rows:
+                continue
+            in_name = VARIABLE.findall(str(row.entry.place.path[-1]))
+            for name in self._variables(side):
+                if name not in (*in_name, *self._variables(other)) and row.entry.table.columns_named(name):
+                    message = phrase("column-without-rows", name=name, broker=broker, pattern=side.selector)
+                    help_ = "give this entry the `for_each` of these brokers, or write `*` to select them all"
+                    self._expansion.report("MOM111", side.place, message, help_)
+                    return True
+        return False
 
     def report_misspelt(self) -> bool:
         """Report a variable that only one side uses, in place of one from another side. Return whether there is one."""

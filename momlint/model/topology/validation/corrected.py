@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, TypeGuard
 
 from momlint.model.topology.validation.quick import is_null
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
@@ -15,6 +15,7 @@ _NAMED: Final = ("brokers", "topics", "sites", "clients")
 #: The most entries, and the deepest nesting, that a correction shows.
 _MAX_ENTRIES: Final = 5
 _MAX_DEPTH: Final = 4
+_SCALAR_ERRORS: Final = ("string_type", "momlint_number", "momlint_flag")
 _PLAIN: Final = re.compile(r"\w[\w./+#-]*")
 #: A two-way link as text: `a <-> b`, `a--b`, `a - b`, `a, b` or `a b`. The groups are the two brokers.
 _TWO_WAY: Final = re.compile(r"(\S+?)(?:\s*(?:<->|--)\s*|\s+-\s+|\s*,\s*|\s+)([^\s>]\S*)")
@@ -34,7 +35,7 @@ def corrected(path: Sequence[str | int], node: Node, error_type: str) -> str | N
         ):
             ends = [item.text for item in node.items if isinstance(item, ScalarNode)]
             return _quoted("--".join(ends)) if len(ends) == len(node.items) == 2 else None
-        case _ if error_type == "string_type" and isinstance(node, MappingNode) and _is_unquoted_variable(node):
+        case _ if error_type in _SCALAR_ERRORS and is_unquoted_variable(node):
             return f'"{{{node.entries[0].key.text}}}"'
         case ("links", int()):
             return _link(node)
@@ -43,9 +44,9 @@ def corrected(path: Sequence[str | int], node: Node, error_type: str) -> str | N
     return None
 
 
-def _is_unquoted_variable(node: MappingNode) -> bool:
+def is_unquoted_variable(node: Node) -> TypeGuard[MappingNode]:
     """Return whether a mapping is written like a variable, as in ``site: {r}``."""
-    if len(node.entries) != 1:
+    if not isinstance(node, MappingNode) or len(node.entries) != 1:
         return False
     name = node.entries[0].key.text
     return name.isidentifier() and (node.end_line, node.end_column) == (

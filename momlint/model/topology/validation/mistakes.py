@@ -13,7 +13,7 @@ from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
-from momlint.model.topology.validation.corrected import corrected
+from momlint.model.topology.validation.corrected import corrected, is_unquoted_variable
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
 from momlint.model.topology.validation.slots import home_of, known_fields, slot
@@ -28,7 +28,7 @@ Path: TypeAlias = tuple[str | int, ...]
 _MAX_ALIKE = 10
 _MAX_RELATED = 20
 #: The types of error that may have a corrected line. Those that have one are merged from the first repeat.
-_WRONG_SHAPES = ("dict_type", "list_type", "model_type", "string_type")
+_WRONG_SHAPES = ("dict_type", "list_type", "model_type", "string_type", "momlint_number", "momlint_flag")
 _CORRECTED = "corrected"
 #: A field that is valid in another section counts as a misspelling only at this similarity or above.
 _VERY_ALIKE = 0.8
@@ -123,6 +123,8 @@ class Mistakes:
                 correction = corrected(path, self.node_at(path), detail["type"])
                 if correction is not None:
                     group, help_ = (_CORRECTED, pattern), f"write `{correction}`"
+            if len(path) > 3 and is_unquoted_variable(self.node_at(path[:-1])):
+                help_ = f'write `"{{{path[-1]}}}"` for a variable, because YAML reads bare braces as a mapping'
             groups.setdefault(group, []).append((place, message, help_))
         for group, alike in groups.items():
             if len(alike) <= (1 if group[0] == _CORRECTED else _MAX_ALIKE):
@@ -232,6 +234,8 @@ class Mistakes:
         help_ = expected.description
         if is_null(node) and takes == "an id":
             help_ = "to use the word null as an id, put it in quotes"
+        elif kind in ("momlint_number", "momlint_flag") and isinstance(node, ScalarNode) and "{" in node.text:
+            help_ = "a variable must be the whole value here, and needs a `for_each` with rows in the same entry"
         return (
             Place(self.document, place_path, "value"),
             phrase("wrong-type", label=self.label(path), takes=takes, found=found, hint=hint),

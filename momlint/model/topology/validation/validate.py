@@ -26,6 +26,8 @@ from momlint.source.nodes import GeneratedMapping
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved_messages import RequiredMessage
+    from momlint.model.topology.rows import Row
+    from momlint.model.topology.validation.typed_variables import TypedVariable
 
 T = TypeVar("T")
 Path: TypeAlias = tuple[str | int, ...]
@@ -99,7 +101,8 @@ class ValidatedDocument:
     - `partial_failures`: the paths of colours and groups that lost members.
     - `messages`: the message of each topic that states one. The loader reads them.
     - `is_too_large`: whether the expansion exceeds a limit. The topology is then not checked.
-    - `declared_values`: the variables of each broker that a ``for_each`` declares.
+    - `typed_variables`: the values that only a row can validate, by the path of their entry. The model lacks them.
+    - `rows`: the rows of each entry whose ``for_each`` is a table. The loader reads them.
     - `order`: the position of each section in the source.
     """
 
@@ -114,7 +117,8 @@ class ValidatedDocument:
     order: dict[str, int] = field(default_factory=dict)
     expanded: set[Path] = field(default_factory=set)
     is_too_large: bool = False
-    declared_values: dict[str, dict[str, str]] = field(default_factory=dict)
+    typed_variables: dict[Path, list[TypedVariable]] = field(default_factory=dict)
+    rows: dict[Path, list[Row]] = field(default_factory=dict)
 
     def is_whole(self, path: Path) -> bool:
         """Return whether the list at `path` has lost no item."""
@@ -262,15 +266,21 @@ class _Check:
                 return TopologyFile.model_validate(plain)
             except ValidationError as error:
                 details = error.errors(include_url=False, include_input=False)
-            self.is_pruned = True
             from momlint.model.topology.validation.mistakes import Mistakes, route_of
+            from momlint.model.topology.validation.typed_variables import set_aside
 
+            if round_ == 0 and (typed_variables := set_aside(plain, details)):
+                self.checked.typed_variables = typed_variables
+                return self.validate(plain)
+            self.is_pruned = True
             if round_ == 0:
                 self.checked.drafts.extend(Mistakes(self.root, self.document).report(plain, details))
             removals: set[Path] = set()
             for detail in details:
                 path, _ = route_of(plain, detail["loc"])
                 is_extra = detail["type"] in ("extra_forbidden", "invalid_key")
+                if path[:1] == ("links",) and detail["type"] == "momlint_number" and "{" in str(_at(plain, path)):
+                    path = path[:2]  # The link may lack its `for_each`, and would then join too many brokers.
                 removals.add(self.removal(path, is_extra=is_extra) if round_ < _MAX_ROUNDS // 2 else path[:1])
             self.prune(plain, removals)
         raise InternalError("could not extract the valid part of this topology; please report this with the file")
@@ -288,6 +298,9 @@ class _Check:
         """
         if is_extra:
             self.lose_misspelt(path)
+            # Without its rows, the variables of an entry would act like `*`.
+            if len(path) == 3 and path[0] in ("links", "topics") and nearest(str(path[2]), ["for_each"]):
+                return self.removal((*path[:2], "for_each"), is_extra=False)
         match path:
             case (section, _, *_) if section in ("failures", "routing"):
                 return self.removal_in_part(path, is_extra=is_extra)
@@ -343,7 +356,7 @@ class _Check:
         if meant is not None and meant in SECTION_OF_BROKER_KEY:
             self.lose(SECTION_OF_BROKER_KEY[meant])
             return path[:4]
-        if meant == "for_each":
+        if meant in ("for_each", "except"):
             self.lose("brokers")
             self.lose("links")
             return path[:3]
@@ -355,7 +368,7 @@ class _Check:
         if len(path) > 2:
             if path[2] in ("id", "cost", "latency_ms", "availability"):
                 return path[:3]
-            if is_extra:
+            if is_extra and path[2] not in ("between", "from", "to"):
                 return path
         self.checked.lost.add("links")
         return path[:2]

@@ -6,9 +6,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.routed.recovery.csv_tables import column_names, find_header
+from momlint.analysers.routed.recovery.csv_tables import column_names
 from momlint.analysers.routed.recovery.quoting import cell_name, split_names
 from momlint.model.topology.rewriting import NewRow
+from momlint.source.csv_text import cell_ranges, find_header
 from momlint.source.patching import Patches, Unpatchable
 
 _COLUMNS = ("broker", "to", "via", "colours")
@@ -29,7 +30,7 @@ class CsvRows:
 
     def __init__(self, patches: Patches) -> None:
         self.patches = patches
-        header, self.delimiter = find_header(patches.text.lines)
+        header, self.delimiter = find_header(patches.text.lines, ("broker",))
         self.columns = column_names(cell.text for cell in self._cells(patches.text.line(header)))
         if not set(_COLUMNS[:3]) <= set(self.columns):
             raise Unpatchable("the CSV file has no header with `broker`, `to` and `via`")
@@ -92,20 +93,12 @@ class CsvRows:
         return cells
 
     def _cells(self, line: str) -> list[_Cell]:
-        cells, position = [], 0
-        while True:
-            start = position
-            if line[position : position + 1] == '"':
-                match = re.compile(r'"((?:[^"]|"")*)"').match(line, position)
-                if match is None:
+        cells = []
+        for start, end in cell_ranges(line, 0, self.delimiter):
+            text = line[start:end]
+            if text.startswith('"'):
+                if text.count('"') % 2:
                     raise Unpatchable("the CSV row spans several lines")
-                text, position = match[1].replace('""', '"'), match.end()
-            else:
-                position = line.find(self.delimiter, position)
-                position = len(line) if position < 0 else position
-                text = line[start:position]
-            cells.append(_Cell(start, position, text))
-            if line[position : position + 1] != self.delimiter:
-                break
-            position += 1
+                text = text[1:-1].replace('""', '"')
+            cells.append(_Cell(start, end, text))
         return cells

@@ -1,0 +1,63 @@
+"""Defines the records of an entry that ``for_each`` repeats for the rows of a table."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from momlint.findings import Place, Span
+
+if TYPE_CHECKING:
+    from momlint.source.tables import Table
+
+#: The label of the written entry in a finding that points to a row or cell.
+USED_BY_ENTRY = "this entry uses the row"
+
+
+class Use(NamedTuple):
+    """One use of a `variable`. `path` starts below the entry, and is empty for the entry's key."""
+
+    path: tuple[str | int, ...]
+    variable: str
+
+
+class RowEntry(NamedTuple):
+    """A written entry with its table, and the column of each variable that the table binds.
+
+    `has_rows` is false if ``for_each`` is one mapping of variables. Findings then point to the entry.
+    """
+
+    place: Place
+    table: Table
+    columns: Mapping[str, int]
+    uses: Sequence[Use]
+    has_rows: bool
+
+
+class Row(NamedTuple):
+    """One set of `values` from the row with this `number`. An empty cell gives an empty value.
+
+    `model` is the entry with the row's numbers and booleans. Its strings still have their variables.
+    """
+
+    entry: RowEntry
+    number: int
+    values: dict[str, str]
+    model: Any
+
+    def locate(self, written: Place) -> tuple[str, Span] | None:
+        """Return the cell that fills a place of the written entry, or the row if several do, or None if none does."""
+        entry = self.entry
+        path = written.path[len(entry.place.path) :]
+        if not entry.has_rows or (path and written.part == "key"):
+            return None
+        columns = set()
+        for use in entry.uses:
+            # The long form may be deeper than the written one, as for a filter that is only a text.
+            is_above = bool(use.path) and path[: len(use.path)] == use.path
+            is_below = use.path[: len(path)] == path and not (use.path and written.part == "key")
+            if (is_above or is_below) and use.variable in entry.columns:
+                columns.add(entry.columns[use.variable])
+        if path and not columns:
+            return None
+        return entry.table.file, entry.table.span(self.number, columns.pop() if len(columns) == 1 else None)

@@ -1,0 +1,90 @@
+"""Checks the selectors of a link or topic against all its rows, before the entry is expanded."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from momlint.base.name_patterns import VARIABLE, Bindings, NamePattern, substitute
+from momlint.base.phrasing import phrase
+from momlint.model.topology.rows import Row
+from momlint.model.topology.sections.selector_text import CompoundSelector, is_by_attribute, items_of
+from momlint.model.topology.short_forms.expansion import Expansion, has_empty_value
+from momlint.model.topology.short_forms.variables import Side
+
+
+def usable_rows(expansion: Expansion, rows: Sequence[Row], sides: Sequence[Side]) -> list[Row] | None:
+    """Return the rows without those of excepted brokers, or None if a selector is wrong for every row."""
+    if not rows:
+        return []
+    filled = filled_sides(rows[0], sides)
+    kept = _without_excepted(expansion, rows, sides)
+    for side in filled:
+        for selector in items_of(side.selector):
+            if selector in expansion.brokers.brokers and VARIABLE.search(selector):
+                _report_unexpanded(expansion, side._replace(selector=selector))
+                return None
+            by_text: dict[str, Row] = {}
+            for row in kept:
+                if not has_empty_value(selector, row.values):
+                    by_text.setdefault(substitute(selector, row.values), row)
+            distinct = list(by_text.values())
+            has_match = any(expansion.brokers.select(selector, row.values) for row in distinct)
+            if len(distinct) > 1 and expansion.knows_all_names and not has_match:
+                expansion.report_unmatched(selector, distinct[0].values, side.place)
+                return None
+            if distinct and not is_by_attribute(selector):
+                _warn_of_overlap(expansion, side._replace(selector=selector), distinct)
+    return kept
+
+
+def _report_unexpanded(expansion: Expansion, side: Side) -> None:
+    """Report a broker such as ``shop-{id}`` whose own entry lacks the rows, once for all its uses."""
+    if not expansion.may_lack_brokers:
+        message = phrase("broker-without-rows", name=side.selector)
+        expansion.report("MOM102", side.place, message, "add `for_each` to its entry under `brokers:`")
+    expansion.may_lack_brokers = True
+    expansion.lose("brokers")
+
+
+def _without_excepted(expansion: Expansion, rows: Sequence[Row], sides: Sequence[Side]) -> list[Row]:
+    """Drop each row whose link would end at an excepted broker, or whose only publisher or subscriber is one."""
+    entry = rows[0].entry
+    excepted = expansion.origins.broker_rows.excepted
+    tables = {row.entry.table for row in excepted.values()}
+    if entry.place.section == "topics":
+        # A requirement must not vanish because another table has lost a broker that it needs.
+        tables = {table for table in tables if table.rows == entry.table.rows}
+    absent = {name for name, row in excepted.items() if row.entry.table in tables} - expansion.brokers.brokers.keys()
+    roles = [side.role for side in sides if side.role in ("from", "to", "publishers", "subscribers")]
+    ends = [side for side in filled_sides(rows[0], sides) if roles.count(side.role) == 1]
+    return [row for row in rows if not (absent and names_any(row, ends, absent))]
+
+
+def filled_sides(row: Row, sides: Sequence[Side]) -> list[Side]:
+    """Return the sides that use a column."""
+    return [side for side in sides if not row.values.keys().isdisjoint(VARIABLE.findall(side.selector))]
+
+
+def names_any(row: Row, sides: Sequence[Side], brokers: Collection[str]) -> bool:
+    """Return whether a row makes the name of one of `brokers` from a side."""
+    return any(substitute(side.selector, row.values) in brokers for side in sides)
+
+
+def _warn_of_overlap(expansion: Expansion, side: Side, rows: Sequence[Row]) -> None:
+    """Warn if a cell also selects the brokers of a longer value, as ``eu`` does for ``eu-west`` in ``hub-{x}-*``."""
+    pattern = side.selector.parts[0] if isinstance(side.selector, CompoundSelector) else side.selector
+    variables = [name for name in VARIABLE.findall(pattern) if name in rows[0].values]
+    if not variables or not NamePattern.parse(pattern, rows[0].values).wildcards:
+        return
+    first_values: dict[str, Bindings] = {}
+    for row in rows:
+        for broker in expansion.brokers.select(side.selector, row.values):
+            earlier = first_values.setdefault(broker, row.values)
+            for name in variables:
+                value = row.values[name]
+                rival = earlier[name] if earlier[name] != value else expansion.brokers.declared.longer(broker, value)
+                if rival and broker in expansion.brokers.select(side.selector, {**earlier, name: rival}):
+                    message = phrase("ambiguous-variable", name=name, broker=broker, first=value, second=rival)
+                    help_ = f"declare `{name}` in the brokers' `for_each`, or select them by `site` or `tag`"
+                    expansion.report("MOM110", side.place, message, help_)
+                    return

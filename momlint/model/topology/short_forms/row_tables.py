@@ -1,0 +1,166 @@
+"""Opens the table of each ``for_each``: a CSV file, a list of mappings, or one mapping."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from momlint.base.access import Access, Refused
+from momlint.base.name_patterns import VARIABLE
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place, Problem
+from momlint.model.topology.files import directory, is_address, join
+from momlint.model.topology.rows import Use
+from momlint.model.topology.short_forms.detecting import entries_with_tables
+from momlint.model.topology.short_forms.ranges import as_cell, range_mistakes
+from momlint.model.topology.validation.validate import Path, ValidatedDocument
+from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
+from momlint.source.csv_text import InvalidCsv
+from momlint.source.decoding import Text, decode
+from momlint.source.tables import CsvTable, MappingTable, Table
+
+#: The most rows in one CSV file.
+MAX_ROWS = 100_000
+#: The keys of an entry in which a row replaces no variable.
+_WITHOUT_VARIABLES = ("for_each", "except", "message")
+_RELATIVE = "name a CSV file, relative to this file"
+
+
+class WrittenEntry(NamedTuple):
+    """A broker, link or topic whose ``for_each`` is a table, with its validated `model` and its document."""
+
+    place: Place
+    model: Any
+    uses: Sequence[Use]
+    checked: ValidatedDocument
+
+    def place_of(self, *path: str | int) -> Place:
+        """Return the place of a value in the entry. An empty path gives the entry's key."""
+        return Place(self.place.document, (*self.place.path, *path), "value" if path else "key")
+
+
+class TableFiles:
+    """Opens the tables of one topology. Afterwards, `sources` has the CSV files, and `problems` their syntax errors."""
+
+    def __init__(self, documents: Sequence[tuple[Source, Document]], access: Access) -> None:
+        self._documents = documents
+        self._access = access
+        self.sources: list[Source] = []
+        self.problems: list[Problem] = []
+
+    def open(self, documents: Sequence[ValidatedDocument]) -> list[tuple[WrittenEntry, Table | None]]:
+        """Return each entry with its table, or with None after a mistake. Entries share a file or an anchor."""
+        entries: list[tuple[WrittenEntry, str | int]] = []
+        variables: dict[str | int, set[str]] = {}
+        for number, checked in enumerate(documents):
+            source, tree = self._documents[number]
+            for path, model in entries_with_tables(checked):
+                entry = WrittenEntry(Place(number, path), model, _uses_in_entry(tree, path), checked)
+                key: str | int = id(tree.find((*path, "for_each")))
+                if isinstance(model.for_each, str):
+                    key = self._identity(join(directory(source.file), model.for_each))
+                entries.append((entry, key))
+                variables.setdefault(key, set()).update(use.variable for use in entry.uses)
+        tables: dict[str | int, Table | None] = {}
+        for entry, key in entries:
+            if key not in tables:
+                tables[key] = self._from_file(entry, variables[key]) if isinstance(key, str) else self._inline(entry)
+        return [(entry, tables[key]) for entry, key in entries]
+
+    def _identity(self, file: str) -> str:
+        try:
+            return self._access.identity(file)
+        except (OSError, ValueError):
+            return file  # Reading the file reports the error.
+
+    def _inline(self, entry: WrittenEntry) -> Table | None:
+        source, tree = self._documents[entry.place.document]
+        place = entry.place_of("for_each")
+        node = tree.find(place.path)
+        assert node is not None
+        written, nodes, places = [entry.model.for_each], [node], [place]
+        if isinstance(node, SequenceNode):
+            written, nodes = entry.model.for_each, list(node.items)
+            places = [entry.place_of("for_each", index) for index in range(len(nodes))]
+        mappings = [{name: as_cell(value) for name, value in mapping.items()} for mapping in written]
+        mistakes = list(range_mistakes(mappings, places))
+        entry.checked.drafts += mistakes
+        return MappingTable(source.file, mappings, nodes) if all(draft.warned for draft in mistakes) else None
+
+    def _from_file(self, entry: WrittenEntry, variables: Collection[str]) -> Table | None:
+        file = join(directory(self._documents[entry.place.document][0].file), entry.model.for_each)
+        data = self._read(file, entry)
+        if data is None:
+            return None
+        text, problems, is_text = decode(data)
+        if problems:
+            self._add_source(file, text)
+            help_ = "save the sheet as CSV in UTF-8" + (", without control characters" if is_text else "")
+            self.problems.append(replace(problems[0], file=file, help=help_))
+            return None
+        try:
+            table = CsvTable(file, text, variables, MAX_ROWS + 1)
+        except InvalidCsv as error:
+            self._add_source(file, text)
+            start = text.starts[error.line - 1]
+            span = text.span(start, start + len(text.line(error.line - 1)))
+            self.problems.append(Problem("MOM102", span, error.message, error.help, file=file))
+            return None
+        if len(table.rows) > MAX_ROWS:
+            self._add_source(file, Text(""))
+            entry.checked.is_too_large = True
+            _refuse(entry, phrase("too-many-table-rows", file=entry.model.for_each, limit=MAX_ROWS), "split the estate")
+            return None
+        self._add_source(file, text)
+        if not table.rows:
+            _refuse(entry, phrase("table-without-rows", file=entry.model.for_each), "write a header, and rows below it")
+            return None
+        return table
+
+    def _read(self, file: str, entry: WrittenEntry) -> bytes | None:
+        written = entry.model.for_each
+        if is_address(file):
+            _refuse(entry, phrase("not-a-path", path=written), _RELATIVE)
+            return None
+        try:
+            return self._access.read(file)
+        except Refused as error:
+            _refuse(entry, phrase("unreadable-file", file=written, why=error.strerror), error.help)
+        except OSError as error:
+            # The hook and `--watch` need the name of a deleted file too.
+            self._add_source(file, Text(""))
+            why = (error.strerror or type(error).__name__).lower()
+            _refuse(entry, phrase("unreadable-file", file=written, why=why), _RELATIVE)
+        except ValueError:
+            _refuse(entry, phrase("not-a-path", path=written), _RELATIVE)
+        return None
+
+    def _add_source(self, file: str, text: Text) -> None:
+        self.sources.append(Source(file, text, documents=[], problems=[], suppressions=[], unreadable=0))
+
+
+def _refuse(entry: WrittenEntry, message: str, help_: str) -> None:
+    entry.checked.drafts.append(Draft("MOM102", entry.place_of("for_each"), message, help_))
+
+
+def _uses_in_entry(tree: Document, path: Path) -> list[Use]:
+    node = tree.find(path)
+    assert isinstance(node, MappingNode)
+    uses = [Use((), variable) for variable in VARIABLE.findall(str(path[-1]))]
+    for key, value in node.pairs():
+        if key.text not in _WITHOUT_VARIABLES:
+            uses += _uses(value, (key.text,))
+    return uses
+
+
+def _uses(node: Node, path: Path) -> Iterator[Use]:
+    if isinstance(node, ScalarNode):
+        yield from (Use(path, variable) for variable in VARIABLE.findall(node.text))
+    elif isinstance(node, SequenceNode):
+        for index, item in enumerate(node.items):
+            yield from _uses(item, (*path, index))
+    else:
+        for key, value in node.pairs():
+            yield from _uses(key, (*path, key.text))
+            yield from _uses(value, (*path, key.text))

@@ -1,0 +1,90 @@
+"""Splits CSV text as spreadsheets save it: with any common delimiter, a title above the header, and empty rows."""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
+
+from momlint.base.phrasing import phrase
+
+#: The header must be within this many lines of the top.
+HEADER_LINES = 20
+_DELIMITERS = ",;\t|"
+_QUOTED = re.compile(r' *"(?:[^"]|"")*+"')
+
+
+class InvalidCsv(Exception):
+    """The text is not a table from the 1-based `line` on."""
+
+    def __init__(self, message: str, help_: str, line: int) -> None:
+        super().__init__(message)
+        self.message, self.help, self.line = message, help_, line
+
+
+def column_key(heading: str) -> str:
+    """Return the name by which a heading is found. ``Hub ms`` and ``hub (ms)`` both give ``hub_ms``."""
+    return "_".join(re.findall(r"\w+", heading)).casefold()
+
+
+def find_header(lines: Sequence[str], wanted: Collection[str]) -> tuple[int, str]:
+    """Return the index of the line with the most `wanted` column keys, and its delimiter. Default to the first line.
+
+    A line above the header may have only one filled cell, so that a data row is never skipped.
+    """
+    first_line = lines[0] if lines else ""
+    header = 0, next((delimiter for delimiter in _DELIMITERS if delimiter in first_line), ",")
+    best_score = (0, 0)
+    for delimiter in _DELIMITERS:
+        for index, line in enumerate(lines[:HEADER_LINES]):
+            cells = next(csv.reader([line[: csv.field_size_limit()]], delimiter=delimiter))
+            keys = [column_key(cell) for cell in cells if cell.strip()]
+            found = len(set(keys).intersection(wanted))
+            if found and (found, len(keys)) > best_score:
+                header, best_score = (index, delimiter), (found, len(keys))
+            if len(keys) > 1:
+                break
+    return header
+
+
+def records(
+    lines: Iterable[str], delimiter: str, skipped: int, *, is_padded: bool = False
+) -> Iterator[tuple[int, list[str]]]:
+    """Yield the first line number and the cells of the header, and then of each filled row. Raise `InvalidCsv`.
+
+    `lines` start at the header, which follows `skipped` lines. With `is_padded`, spaces may precede a quoted cell.
+    """
+    reader = csv.reader(lines, delimiter=delimiter, strict=True, skipinitialspace=is_padded)
+    last_line = skipped
+    try:
+        header = next(reader, [])
+        yield skipped + 1, header
+        last_line = skipped + reader.line_num
+        for cells in reader:
+            # A quoted cell can span lines.
+            line, last_line = last_line + 1, skipped + reader.line_num
+            if not any(map(str.strip, cells)):
+                continue
+            if len(cells) != len(header):
+                help_ = "put double quotes around any field that contains a comma"
+                if len(cells) < len(header):
+                    help_ = "give the row a field for each column, or remove it"
+                raise InvalidCsv(phrase("csv-field-count", fields=len(cells), columns=len(header)), help_, line)
+            yield line, cells
+    except csv.Error as error:
+        help_ = "check the double quotes in this row"
+        raise InvalidCsv(phrase("invalid-csv", why=error), help_, last_line + 1) from error
+
+
+def cell_ranges(text: str, start: int, delimiter: str) -> list[tuple[int, int]]:
+    """Return the start and end offset of each cell, with its quotes, in the row at the offset `start`."""
+    cell_end = re.compile(rf"[{delimiter}\r\n]|\Z")
+    ranges = []
+    while True:
+        quoted = _QUOTED.match(text, start)
+        end = cell_end.search(text, quoted.end() if quoted else start)
+        assert end is not None
+        ranges.append((start, end.start()))
+        if end[0] != delimiter:
+            return ranges
+        start = end.end()
