@@ -44,6 +44,7 @@ SMALL: dict[str, list[list[str]]] = {
     "pubsub": [["--quick"]],
     "read": [["--megabytes", "3"]],
     "relayed": [["--edges", "50", "--exchanges", "20", "--rounds", "1"]],
+    "rows": [["--rows", "200", "--runs", "1"]],
     "shapes": [["--small", "--runs", "1"]],
     "smt": [["--quick"], ["--growth", "--quick"]],
     "smv": [["render"]],

@@ -9,6 +9,7 @@ MOM108: E unknown-link
 MOM109: W unused-suppression
 MOM110: W ambiguous-variable
 MOM111: W unshared-variable
+MOM112: W row-repeats-link
 MOM201: W topic-without-subscriber
 MOM202: W topic-without-publisher
 MOM203: W isolated-broker

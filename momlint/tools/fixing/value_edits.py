@@ -69,6 +69,17 @@ class EditableText:
                 return edit
         raise Unpatchable(f"a variable, an anchor or another file supplies `{old}`")
 
+    def part_in_cell(self, span: Span, old: str, new: str) -> tuple[str, str]:
+        """Return the parts of two names that the cell at `span` supplies, or raise `Unpatchable`."""
+        start, end = self._offsets.range(span)
+        cell = self._text[start:end].strip(" \"'")
+        if cell and old.count(cell) == 1:
+            before, _, after = old.partition(cell)
+            corrected = re.fullmatch(rf"{re.escape(before)}(\w[\w .-]*){re.escape(after)}", new)
+            if corrected:
+                return cell, corrected[1]
+        raise Unpatchable(f"no single cell holds the mistake in `{old}`")
+
     def name_edit(self, span: Span, old: str, new: str) -> Patch:
         """Return the edit that renames the setting whose name or value is at `span`, or raise `Unpatchable`."""
         try:

@@ -259,6 +259,8 @@ def _trial_key(trial: AddressTrial) -> Hashable:
 def _renaming(
     finding: Finding, text: EditableText, written: str, meant: str, *, is_independent: bool = False
 ) -> ValueEdit:
+    if finding.shared_entry is not None and finding.shared_entry.rows_of:
+        written, meant = text.part_in_cell(finding.span, written, meant)
     patch = text.value_edit(finding.span, written, meant)
     return ValueEdit(finding, text, [patch], f"replace `{written}` with `{meant}`", is_independent=is_independent)
 

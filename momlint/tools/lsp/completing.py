@@ -135,7 +135,7 @@ def names_in(loaded: LoadedTopology) -> DeclaredNames:
     )
     if loaded.topology is None:
         return names._replace(links=[])
-    brokers = [*map(loaded.topology.names.shown, names.brokers)]
+    brokers = [*map(loaded.topology.names.shown, names.brokers), *loaded.origins.broker_rows.declared]
     clients = [hop.client for hop in loaded.topology.client_hops if not hop.is_observer]
     return names._replace(brokers=brokers, clients=clients, links=[link.id for link in loaded.topology.links])
 

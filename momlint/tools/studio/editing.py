@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.findings import Place
 from momlint.model.topology.rewriting import require_own_entry, route_of
+from momlint.model.topology.sections.forms import SELECTOR_KEYS
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
@@ -179,7 +180,9 @@ class Editing:
         )
         for index, new_filter in zip(old, new, strict=False):
             attributes = {key: value for key, value in new_filter.items() if value != before[index].get(key)}
-            self._text.update_at(document, (*route, index), attributes)
+            # A filter that is only a text becomes a whole mapping.
+            is_text = isinstance(node.items[index], ScalarNode)
+            self._text.update_at(document, (*route, index), new_filter if is_text and attributes else attributes)
         for index in old[len(new) :]:
             self._text.drop(document, (*route, index))
         if not filters:
@@ -291,7 +294,7 @@ class Editing:
     def _is_selector(self, item: Node) -> bool:
         if isinstance(item, ScalarNode):
             return has_selector_syntax(item.text) and item.text not in self._names["broker"]
-        return isinstance(item, MappingNode) and bool(item.get("site") or item.get("tag"))
+        return isinstance(item, MappingNode) and any(map(item.get, SELECTOR_KEYS))
 
     def _change_beside_selectors(
         self,

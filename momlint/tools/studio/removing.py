@@ -18,6 +18,8 @@ from momlint.model.topology.rewriting import parallel_links, require_own_entry, 
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 from momlint.model.topology.spellings import SCENARIO_KEYS, WRITTEN_SCENARIO_PATHS
 from momlint.source.nodes import MappingNode, ScalarNode, SequenceNode
+from momlint.source.patching import Unpatchable
+from momlint.tools.fixing.refactor.names import INNER_ROUTES, scalars
 
 if TYPE_CHECKING:
     from momlint.findings import Place
@@ -73,13 +75,19 @@ class Removal:
         """Remove the broker with this index, its links and all references to them."""
         topology, name = self.topology, self.topology.brokers[number].id
         require_own_entry(self.loaded, topology.brokers[number].place)
+        for (source, tree), route in product(self.loaded.documents, INNER_ROUTES):
+            for node in scalars(tree.root, route):
+                if node.text == name:
+                    raise Unpatchable(
+                        f"a selector at {source.file}:{node.span.start.line} names `{name}`; edit it first"
+                    )
         self._take(self._written(topology.brokers[number].place))
         links = [index for index, link in enumerate(topology.links) if number in (link.tail, link.head)]
         # A shared entry goes only if it stands for no other link.
         other_entries = {self._written(link.place) for link in topology.links if number not in (link.tail, link.head)}
         for index in links:
             place = topology.links[index].place
-            if self._written(place) in other_entries:
+            if self._written(place) in other_entries or self.loaded.origins.cell_of(place):
                 require_own_entry(self.loaded, place)
             self._take(self._written(place), "link")
         self._unlist("neighbours", name)

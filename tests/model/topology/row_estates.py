@@ -4,6 +4,20 @@ import csv
 import io
 from random import Random
 
+#: A small sound estate. Shop 3 has one uplink.
+SHOPS = "id,city,hub,ms,backup,backup_ms\n1,Leeds,north,4,south,11\n2,Bath,south,3.5,north,12\n3,,north,38,,\n"
+TOPOLOGY = """momlint: 1
+brokers:
+  "hub-{hub}": {for_each: {hub: [north, south]}}
+  "shop-{id}": {for_each: shops.csv, site: "{city}"}
+links:
+  - {between: [hub-north, hub-south], latency_ms: 8}
+  - {for_each: shops.csv, between: ["shop-{id}", "hub-{hub}"], latency_ms: "{ms}"}
+  - {for_each: shops.csv, between: ["shop-{id}", "hub-{backup}"], latency_ms: "{backup_ms}"}
+topics:
+  "sales/{id}": {for_each: shops.csv, publishers: ["shop-{id}"], subscribers: ["hub-{hub}"], max_latency_ms: 50}
+"""
+
 REGIONS = ["eu", "eu-west", "us", "são paulo"]
 CITIES = ["Leeds", "a, b", 'the "old" town', "x;y", "{id}", "*", "1..3", "007", "true", "two\nlines", "=1+1", ""]
 

@@ -12,24 +12,11 @@ from momlint.model.topology import json_schema
 from momlint.model.topology.long_form import long_form
 from momlint.model.topology.short_forms import fleets, row_tables
 from tests.model.topology.marks import expect, load_one, unmark
-from tests.model.topology.row_estates import estate
+from tests.model.topology.row_estates import SHOPS, TOPOLOGY, estate
 from tests.support.budget import examples
 from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
-
-SHOPS = "id,city,hub,ms,backup,backup_ms\n1,Leeds,north,4,south,11\n2,Bath,south,3.5,north,12\n3,,north,38,,\n"
-TOPOLOGY = """momlint: 1
-brokers:
-  "hub-{hub}": {for_each: {hub: [north, south]}}
-  "shop-{id}": {for_each: shops.csv, site: "{city}"}
-links:
-  - {between: [hub-north, hub-south], latency_ms: 8}
-  - {for_each: shops.csv, between: ["shop-{id}", "hub-{hub}"], latency_ms: "{ms}"}
-  - {for_each: shops.csv, between: ["shop-{id}", "hub-{backup}"], latency_ms: "{backup_ms}"}
-topics:
-  "sales/{id}": {for_each: shops.csv, publishers: ["shop-{id}"], subscribers: ["hub-{hub}"], max_latency_ms: 50}
-"""
 
 
 def network(text):
@@ -90,7 +77,8 @@ def test_a_sound_estate_is_proved():
         ("⟦4,York,north,1,5,,⟧", "MOM102", "double quotes"),
         ('⟦4,"York,north,4,,⟧\n5,Ely,north,4,,', "MOM102", "double quotes"),
         ("⟦1⟧,York,north,5,,", "MOM103", "`shop-1`"),
-        ("⟦4,York,north,4,north,5⟧", "MOM105", "`shop-4`"),
+        ("⟦4,York,north,4,north,5⟧", "MOM112", "`shop-4`"),
+        ("⟦3,,north,39,,⟧", "MOM112", "`shop-3`"),
     ],
 )
 def test_a_mistake_in_a_row_is_one_finding_at_its_cell(row, code, words):
@@ -98,7 +86,7 @@ def test_a_mistake_in_a_row_is_one_finding_at_its_cell(row, code, words):
     report = checked(shops=shops)
     assert [(finding.code, finding.file, finding.span) for finding in report.findings] == [(code, "shops.csv", *spans)]
     assert words in f"{report.findings[0].message} {report.findings[0].help}"
-    assert report.summary.errors == 1
+    assert "Proved" not in verdict(report)
 
 
 @pytest.mark.parametrize(

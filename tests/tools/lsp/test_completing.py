@@ -33,6 +33,12 @@ NAMES = DeclaredNames(["a", "b c"], ["t"], ["a--b c"], ["none"], ["duct"])
         ("failures:\n  recovery:\n    a:\n      - {to: a, via: a, colours: [", {"none"}, {"a", "t"}),
         ("brokers: [x, y]\nlinks:\n  - [x, ", {"a", "y"}, {"t"}),
         ("links:\n  - {cost: ", set(), {"a"}),
+        ("links:\n  - {between: [a, b], f", {"for_each"}, set()),
+        ("links:\n  - [a, {tag: x, ", {"name", "site", "except"}, {"tag"}),
+        ("links:\n  - [a, {tag: x, except: [", {"a", "b c"}, {"t"}),
+        ("brokers:\n  a: {for_each: a.csv, ", {"except"}, {"for_each"}),
+        ("colours:\n  x: [{", {"between", "site"}, {"a"}),
+        ("colours:\n  x: [{between: [", {"a"}, {"duct"}),
         ("brokers: [", set(), {"a"}),
         ("brokers:\n  a: {", {"neighbours", "publishes", "subscribes"}, {"a"}),
         ("brokers:\n  a: {neighbours: [", {"b c"}, {"t"}),
@@ -52,14 +58,21 @@ def test_completions_match_the_cursor_context(before: str, offered: set[str], no
 
 def test_inserted_text_has_quotes_and_colons() -> None:
     by_name = {offer.label: offer.insert for offer in offers("links:\n  - {between: [", NAMES)}
-    assert by_name == {"a": "a", "b c": '"b c"', "site": "site: ", "tag": "tag: "}
+    assert by_name == {
+        "a": "a",
+        "b c": '"b c"',
+        "name": "name: ",
+        "except": "except: ",
+        "site": "site: ",
+        "tag": "tag: ",
+    }
     keys = {offer.label: offer.insert for offer in offers("rou", NAMES)}
     assert keys["routing"] == "routing: "
 
 
 def test_names_from_the_unsaved_text_are_offered() -> None:
     typed = "brokers: {x: , y: }\nlinks:\n  - {between: [x, "
-    assert {offer.label for offer in offers(typed, DeclaredNames())} == {"x", "y", "site", "tag"}
+    assert {offer.label for offer in offers(typed, DeclaredNames())} == {"x", "y", "name", "site", "tag", "except"}
 
 
 @pytest.mark.parametrize(

@@ -282,6 +282,12 @@ class Links:
                     self._report_duplicate(id_place, message, first, "give each link a unique `id`")
             else:
                 self._report_name_collision(id_place, link.id, phrase("id-then-brokers"), first)
+        elif parallel is not None and self._is_repeated_by_row(link, self.declared[parallel]):
+            names.reported.update((link_index, parallel))
+            message = phrase("row-repeats-link", end=ends[0], other_end=ends[1])
+            help_ = "correct or remove the row; if both links exist, give each an `id`"
+            related = [RelatedDraft(self._endpoints_place(self.declared[parallel]), "the other link is declared here")]
+            self._context.drafts.append(Draft("MOM112", self._endpoints_place(link), message, help_, related=related))
         elif parallel is not None:
             names.reported.update((link_index, parallel))
             self._report_duplicate(
@@ -294,6 +300,11 @@ class Links:
                 self._endpoints_place(link), link.id, phrase("brokers-then-id"), self.name_place(same_id)
             )
         return True
+
+    def _is_repeated_by_row(self, link: Link, earlier: Link) -> bool:
+        """Return whether rows make two parallel links that forward the same topics."""
+        filters, earlier_filters = ([entry.filter for entry in one.filters or ()] for one in (link, earlier))
+        return filters == earlier_filters and all(self._context.origins.cell_of(one.place) for one in (link, earlier))
 
     def _first_parallel(self, link: Link, *, has_id: bool) -> int | None:
         """Return the first earlier link with the same endpoints and an overlapping direction.

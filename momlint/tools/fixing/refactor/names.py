@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import product
 from typing import Literal, TypeAlias
 
 from momlint.analysers.temporal.formula import BROKER_VARIABLES
@@ -29,8 +30,16 @@ DECLARING_ROUTES: dict[Kind, tuple[Route, ...]] = {
     "broker": (("brokers", "@"), ("brokers", "-")),
     "topic": (("topics", "@"), ("brokers", "*", "publishes", "-"), ("brokers", "*", "subscribes", "-")),
 }
-BROKER_ROUTES: tuple[Route, ...] = (
-    *DECLARING_ROUTES["broker"],
+#: The paths whose values name a link, broker or group.
+FAILING_ROUTES: tuple[Route, ...] = (
+    *((*path, "*", "*") for path in WRITTEN_SCENARIO_PATHS),
+    ("groups", "*", "*"),
+)
+_TAKEOVER_ROLES: tuple[Route, ...] = ((), ("publishers",), ("subscribers",))
+_SELECTOR_KEYS: tuple[Route, ...] = (("name",), ("except", "-"), ("except", "-", "name"))
+#: The paths that take a name or a selector.
+_SELECTOR_ROUTES: tuple[Route, ...] = (
+    ("brokers", "*", "except", "-"),
     ("brokers", "*", "neighbours", "-"),
     ("links", "*", "-"),
     ("links", "*", "between", "*"),
@@ -40,26 +49,34 @@ BROKER_ROUTES: tuple[Route, ...] = (
     ("links", "*", "from", "-"),
     ("links", "*", "to"),
     ("links", "*", "to", "-"),
-    ("links", "*", "alternatives", "@"),
     ("links", "*", "alternatives", "*", "*"),
     ("topics", "*", "publishers", "*"),
     ("topics", "*", "subscribers", "*"),
-    ("topics", "*", "subscribers", "*", "broker"),
     ("topics", "*", "never", "*"),
     ("topics", "*", "never_others", "*"),
     ("topics", "*", "except", "*"),
+    *(("failures", "tolerate", *case, "among", *item) for case, item in product([(), ("-",)], repeat=2)),
+    *(("failures", "takeover", "*", *role, *item) for role, item in product(_TAKEOVER_ROLES, [(), ("-",)])),
+)
+_BETWEEN_ROUTES = tuple((*route, "between", *end) for route, end in product(FAILING_ROUTES, [("-",), ("-", "-")]))
+#: The paths of the names inside a selector, such as ``{tag: hub, except: [a]}`` or ``{between: [a, b]}``.
+INNER_ROUTES: tuple[Route, ...] = (
+    *_BETWEEN_ROUTES,
+    *(route + key for route, key in product(_SELECTOR_ROUTES + FAILING_ROUTES + _BETWEEN_ROUTES, _SELECTOR_KEYS)),
+)
+BROKER_ROUTES: tuple[Route, ...] = (
+    *DECLARING_ROUTES["broker"],
+    *_SELECTOR_ROUTES,
+    *INNER_ROUTES,
+    ("links", "*", "alternatives", "@"),
+    ("topics", "*", "subscribers", "*", "broker"),
     ("routing", "tables", "@"),
     ("routing", "tables", "*", "@"),
     ("routing", "tables", "*", "*", "*"),
     ("failures", "recovery", "@"),
     ("failures", "recovery", "*", "*", "to"),
     ("failures", "recovery", "*", "*", "via"),
-    ("failures", "tolerate", "among", "*"),
-    ("failures", "tolerate", "-", "among", "*"),
     ("failures", "takeover", "@"),
-    ("failures", "takeover", "*"),
-    ("failures", "takeover", "*", "*"),
-    ("failures", "takeover", "*", "*", "*"),
     ("subscriptions", "*", "at"),
     ("publications", "*", "at"),
     ("queues", "*", "producers", "*"),
@@ -70,11 +87,6 @@ TOPIC_ROUTES: tuple[Route, ...] = (
     ("simulation", "traffic", "*", "topic"),
     ("clients", "*", "publishes", "*"),
     ("clients", "*", "subscribes", "*"),
-)
-#: The paths whose values name a link, broker or group.
-FAILING_ROUTES: tuple[Route, ...] = (
-    *((*path, "*", "*") for path in WRITTEN_SCENARIO_PATHS),
-    ("groups", "*", "*"),
 )
 #: The paths whose values name a failure scenario.
 COLOUR_ROUTES: tuple[Route, ...] = (

@@ -1,0 +1,9 @@
+momlint: 1
+brokers: [north, south, shop]
+links:
+  - [north, south]
+  - between: [shop, "{hub}"]
+    latency_ms: "{ms}"
+    for_each:
+      - {hub: north, ms: 4}
+      - {hub: south, ms: 11}
