@@ -2,7 +2,7 @@
 
     python -m bench.bench_rows [--rows 2000] [--runs 3]
 
-Each row is a broker with two links and a topic. A time is the least CPU time that loading the topology takes, without
+Each row is a broker with two links and a topic. A time is the mean CPU time that loading the topology takes, without
 its analysis. The larger file has ten times as many rows.
 """
 
@@ -49,9 +49,12 @@ def main() -> None:
     rows = arguments.rows
     seconds(10, [])  # This builds the validators.
     for name, last_row, codes in (("sound", "", []), ("wrong cell", "x,y,77,1,2\n", ["MOM104"])):
-        small, large = (
-            min(seconds(size, codes, last_row=last_row) for _ in range(arguments.runs)) for size in (rows, 10 * rows)
-        )
+        small = large = 0.0
+        for _ in range(arguments.runs):
+            # Ten small loads around a large one take as long as it does, so both see the same machine.
+            times = [seconds(size, codes, last_row=last_row) for size in [rows] * 5 + [10 * rows] + [rows] * 5]
+            large += times.pop(5) / arguments.runs
+            small += sum(times) / len(times) / arguments.runs
         print(f"{name}: {rows:,} rows {small:.2f} s, {10 * rows:,} rows {large:.2f} s, ratio {large / small:.1f}")
     print(f"refusing 1,000,000 rows: {seconds(1_000_000, ['MOM102']):.2f} s")
     print(f"refusing 100,020 brokers: {seconds(100_000, ['MOM102']):.2f} s")

@@ -7,7 +7,7 @@ the brokers within each zone.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.base.name_patterns import Bindings, substitute
 from momlint.base.phrasing import phrase
@@ -52,14 +52,24 @@ class _Start(NamedTuple):
     heads: Selected
 
 
+#: The starts of an entry, for each of its rows or for None.
+_StartsByRow: TypeAlias = list[tuple[Row | None, list[_Start]]]
+
+
 def expand_links(expansion: Expansion, first_free: int) -> None:
     """Replace each link with selectors by its matches. These get the indices from `first_free` on."""
     links: list[LinkEntry] = []
     indices: list[int] = []
-    for index, entry in expansion.indexed(("links",), expansion.model.links or ()):
-        expander = _LinkExpander(expansion, entry, ("links", index))
-        if entry.for_each or any(map(expansion.brokers.is_selector, expander.ends)):
-            matches = expander.matches(first_free)
+    written = expansion.indexed(("links",), expansion.model.links or ())
+    expanders = [_LinkExpander(expansion, entry, ("links", index)) for index, entry in written]
+    # Count the links of all entries first, so that too many are refused before any is made.
+    all_starts = [expander.starts_by_row() if expander.is_shared else [] for expander in expanders]
+    for (index, entry), expander, starts in zip(written, expanders, all_starts, strict=True):
+        if starts is None or expansion.checked.is_too_large:
+            expansion.lose("links")
+            continue
+        if expander.is_shared:
+            matches = expander.matches(starts, first_free)
             links += matches
             indices += range(first_free, first_free + len(matches))
             first_free += len(matches)
@@ -81,6 +91,7 @@ class _LinkExpander:
         self._entry = entry
         self._path = path
         self.ends = (entry.between[0], entry.between[1]) if entry.between else (entry.source, entry.target)
+        self.is_shared = bool(entry.for_each) or any(map(expansion.brokers.is_selector, self.ends))
         end_paths: Sequence[Path] = (("between", 0), ("between", 1)) if entry.between else (("from",), ("to",))
         self._end_places = [Place(expansion.number, (*path, *end), "value") for end in end_paths]
         self._sides = [
@@ -96,14 +107,14 @@ class _LinkExpander:
         # The keys of `alternatives` that have matched an end.
         self._used_keys: set[str] = set()
 
-    def matches(self, first_index: int) -> list[LinkEntry]:
+    def matches(self, starts: _StartsByRow, first_index: int) -> list[LinkEntry]:
         """Return the links of the entry. A mistake leaves none."""
         expansion, entry = self._expansion, self._entry
         used = sorted(set(variables_in(_attributes(entry))))
-        pairs = self._pairs(used)
-        if pairs is None:
-            expansion.lose("links")
-            return []
+        by_key: dict[tuple[object, ...], _Pair] = {}
+        for row, row_starts in starts:
+            self._add_pairs(by_key, row, row_starts, used)
+        pairs = list(by_key.values())
         # Links share their attributes if these use the same values.
         attributes: dict[tuple[object, ...], LinkEntry] = {}
         links = []
@@ -133,15 +144,14 @@ class _LinkExpander:
             help_ = "write `*` in place of a variable to link the brokers to each other"
             expansion.checked.drafts.append(empty_requirement(place, self.ends[1], phrase("paired-with-itself"), help_))
 
-    def _pairs(self, in_attributes: Sequence[str]) -> list[_Pair] | None:
-        """Return the links. Two brokers get several if their rows or tags give them different attributes."""
+    def starts_by_row(self) -> _StartsByRow | None:
+        """Match the ends in every row. Return None after a mistake, or for too many links."""
         expansion = self._expansion
         rows: Sequence[Row | None] | None = [None]
         if self._entry.for_each:
             rows = usable_rows(expansion, self._rows, self._sides)
         if rows is None:
             return None
-        # Count the links first, so that too many are refused before any is made.
         starts_by_row = []
         for row in rows:
             with expansion.in_row(row):
@@ -149,10 +159,7 @@ class _LinkExpander:
             if starts is None:
                 return None
             starts_by_row.append((row, starts))
-        pairs: dict[tuple[object, ...], _Pair] = {}
-        for row, starts in starts_by_row:
-            self._add_pairs(pairs, row, starts, in_attributes)
-        return list(pairs.values())
+        return starts_by_row
 
     def _starts(self, given: Bindings) -> list[_Start] | None:
         """Match both ends with the values of one row. Return None after a mistake, or for too many links."""
@@ -187,7 +194,7 @@ class _LinkExpander:
         starts: Sequence[_Start],
         in_attributes: Sequence[str],
     ) -> None:
-        """Add the links of one row to `pairs`, by their ends and the values of their attributes."""
+        """Add the links of one row to `pairs`. Two brokers get several if rows or tags give other attributes."""
         is_two_way = bool(self._entry.between)
         is_directed = any(isinstance(value, dict) for value in (self._entry.cost, self._entry.latency_ms))
         model = id(row.model) if row else None

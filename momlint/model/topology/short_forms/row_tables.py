@@ -22,6 +22,8 @@ from momlint.source.tables import CsvTable, MappingTable, Table
 
 #: The most rows in one CSV file.
 MAX_ROWS = 100_000
+#: The most keys in one list of mappings. Every row gets a cell for each.
+_MAX_KEYS = 200
 #: The keys of an entry in which a row replaces no variable.
 _WITHOUT_VARIABLES = ("for_each", "except", "message")
 _RELATIVE = "name a CSV file, relative to this file"
@@ -83,6 +85,9 @@ class TableFiles:
         if isinstance(node, SequenceNode):
             written, nodes = entry.model.for_each, list(node.items)
             places = [entry.place_of("for_each", index) for index in range(len(nodes))]
+        if len({name for mapping in written for name in mapping}) > _MAX_KEYS:
+            _refuse(entry, phrase("too-many-row-keys", limit=_MAX_KEYS), "use the same keys in every row")
+            return None
         mappings = [{name: as_cell(value) for name, value in mapping.items()} for mapping in written]
         mistakes = list(range_mistakes(mappings, places))
         entry.checked.drafts += mistakes
