@@ -122,6 +122,7 @@ def test_a_mistake_in_an_entry_is_one_finding_there(right, wrong, code, words):
         (SHOPS.partition("\n")[2], "no column `id`"),
         (SHOPS.partition("\n")[0], "has no rows"),
         ("", "has no rows"),
+        (SHOPS.replace("Bath", "\x1b[31m"), "not allowed in a CSV file"),
         ("1\nid\n2\n", "a title or a row"),
         (SHOPS.replace("Bath", "Köln").encode("cp1252"), "UTF-8"),
         (SHOPS.replace(",", ";").replace("3.5", "1.200"), "decimals or thousands"),

@@ -62,6 +62,8 @@ class ColumnFinder:
         help_ = f"the columns are {listed(names, _MAX_LISTED_COLUMNS)}" if names else "start the file with a header"
         if near := nearest(use.variable, names):
             help_ = f"did you mean `{{{near}}}`?"
+        elif isinstance(table, CsvTable) and not any(table.columns_named(other.variable) for other in entry.uses):
+            help_ += "; the header must be the first line with several filled cells"
         elif use.path and use.path[0] in _BINDING_KEYS:
             help_ += "; write `*` to select any text"
         self._report(entry, table, use, phrase("no-such-column", name=use.variable), help_)

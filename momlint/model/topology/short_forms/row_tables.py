@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from momlint.base.access import Access, Refused
 from momlint.base.name_patterns import VARIABLE
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import fields_of, phrase
 from momlint.findings import Draft, Place, Problem
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.rows import Use
@@ -98,11 +98,13 @@ class TableFiles:
         data = self._read(file, entry)
         if data is None:
             return None
-        text, problems, is_text = decode(data)
+        text, problems, _ = decode(data)
         if problems:
             self._add_source(file, text)
-            help_ = "save the sheet as CSV in UTF-8" + (", without control characters" if is_text else "")
-            self.problems.append(replace(problems[0], file=file, help=help_))
+            problem = replace(problems[0], file=file, help="save the sheet as CSV in UTF-8")
+            if character := fields_of(problem.message).get("name"):
+                problem = replace(problem, message=phrase("character-in-table", name=character), help="remove it")
+            self.problems.append(problem)
             return None
         try:
             table = CsvTable(file, text, variables, MAX_ROWS + 1)
