@@ -153,7 +153,7 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
     names = loaded.topology.names
     drafts = [*map(names.in_finding, analysis.drafts())]
     kept = _reported(loaded, drafts, FindingFilter(options, result.suppressions), analysis.disagreed)
-    for draft in kept:
+    for draft in _with_rows(loaded, kept):
         _add_draft(result, loaded, draft, options)
     for draft in _omitted(drafts, kept):
         _add_draft(result, loaded, draft, options, is_hidden=True)
@@ -184,6 +184,14 @@ def _reported(
                 CandidateFinding(draft, not any(selection.is_silenced(*location, draft) for location in places))
             )
     return settle(candidates, selection.options.yields_to, disagreed)
+
+
+def _with_rows(loaded: LoadedTopology, drafts: list[Draft]) -> Iterable[Draft]:
+    if not (drafts and loaded.topology and loaded.has_tables):
+        return drafts
+    from momlint.model.topology.row_evidence import RowEvidence
+
+    return map(RowEvidence(loaded.topology, loaded.origins).added_to, drafts)
 
 
 def _omitted(drafts: Iterable[Draft], kept: Iterable[Draft]) -> Iterator[Draft]:

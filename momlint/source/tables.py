@@ -11,6 +11,8 @@ from typing import TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Span
+from momlint.findings.masking.text import find_secrets
+from momlint.source.credentials import add_mark
 from momlint.source.csv_text import HEADER_LINES, InvalidCsv, cell_ranges, column_key, find_header, records
 from momlint.source.decoding import Text
 from momlint.source.nodes import MappingNode, Node
@@ -70,14 +72,23 @@ class MappingTable(Table):
 
 
 class CsvTable(Table):
-    """The first `max_rows` rows of a CSV file whose header has some `wanted` names. Raises `InvalidCsv`."""
+    """The first `max_rows` rows of a CSV file whose header has some `wanted` names, up to any `error`."""
 
     rows: list[list[str]]
 
     def __init__(self, file: str, text: Text, wanted: Collection[str], max_rows: int) -> None:
         self.file = file
         self._text = text
-        lines = (line[0] for line in _LINE.finditer(text.text))
+        self.headings, self.rows = [], []
+        self._lines: list[int] = []
+        self.error: InvalidCsv | None = None
+        try:
+            self._read(wanted, max_rows)
+        except InvalidCsv as error:
+            self.error = error
+
+    def _read(self, wanted: Collection[str], max_rows: int) -> None:
+        lines = (line[0] for line in _LINE.finditer(self._text.text))
         top = list(islice(lines, HEADER_LINES))
         skipped, self._delimiter = find_header(top, set(map(column_key, wanted)))
         numbered = records(chain(top[skipped:], lines), self._delimiter, skipped, is_padded=True)
@@ -86,8 +97,6 @@ class CsvTable(Table):
         if len(header) == 1 and skipped and top[skipped - 1].strip('" \r\n') and not top[0].startswith("sep="):
             help_ = "move the row below the header, or put an empty line after the title"
             raise InvalidCsv(phrase("title-or-row"), help_, skipped)
-        self.rows = []
-        self._lines: list[int] = []
         for line, padded in numbered:
             cells = list(map(str.strip, padded))
             # Joined exports repeat their header. In a single column, the heading may also be a value.
@@ -105,6 +114,23 @@ class CsvTable(Table):
     def header_span(self) -> Span:
         """Return the location of the header."""
         return self._span_in(self._header_line, None)
+
+    def mark_credentials(self) -> None:
+        """Mark the cells below a heading such as ``password``, so that every excerpt of a row masks them."""
+        secret = [column for column, name in enumerate(self.headings) if find_secrets(f"{column_key(name)}=s3cr3t-1")]
+        if not secret:
+            return
+        # Credentials are offsets in the text with plain line feeds.
+        plain = Text("\n".join(self._text.lines))
+        for line in self._lines:
+            ranges = cell_ranges(plain.text, plain.starts[line - 1], self._delimiter)
+            for start, end in map(ranges.__getitem__, secret):
+                if start < end:
+                    add_mark(self._text, (start, end))
+        # The columns of the lines from an invalid row on are unknown.
+        if self.error is not None:
+            for index in range(self.error.line - 1, len(plain.lines)):
+                add_mark(self._text, (plain.starts[index], plain.starts[index] + len(plain.lines[index])))
 
     def _span_in(self, line: int, column: int | None) -> Span:
         ranges = cell_ranges(self._text.text, self._text.starts[line - 1], self._delimiter)

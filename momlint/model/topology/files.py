@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Callable, Sequence
 
 from momlint.base.access import Access
 from momlint.base.escaping import plain_path
@@ -12,6 +13,28 @@ from momlint.source.readers import read_any
 
 _MAGIC = frozenset("*?[")
 _ADDRESS = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*://")
+
+
+class IncludedFiles:
+    """Reads included files and caches the matches of each pattern."""
+
+    def __init__(
+        self,
+        access: Access,
+        read: Callable[[str], Source] | None,
+        find: Callable[[str], Sequence[str]] | None,
+    ) -> None:
+        self.access = access
+        self.read = read or (lambda file: read_file(file, access))
+        self._find = find or access.find
+        self._found: dict[str, list[str]] = {}
+
+    def find(self, pattern: str) -> list[str]:
+        """Return the sorted matches of a pattern. Raise `OSError` or `ValueError`."""
+        matches = self._found.get(pattern)
+        if matches is None:
+            matches = self._found[pattern] = sorted(self._find(pattern))
+        return matches
 
 
 def read_file(file: str, access: Access | None = None) -> Source:

@@ -17,7 +17,7 @@ from momlint.base.phrasing import phrase
 from momlint.compat.wording import rewritten
 from momlint.findings import Draft, Part, Place, Position, Problem, Related, Severity, SharedEntry, Span
 from momlint.model.topology.alike_includes import AlikeIncludes
-from momlint.model.topology.files import directory, is_address, is_pattern, join, read_file
+from momlint.model.topology.files import IncludedFiles, directory, is_address, is_pattern, join
 from momlint.model.topology.requirements.required_messages import MessageFiles, reject_messages
 from momlint.model.topology.resolution.resolve import Resolver
 from momlint.model.topology.resolved import Topology
@@ -80,6 +80,11 @@ class LoadedTopology:
     def content(self) -> ContentNetwork | None:
         """Return the paths if the links select messages by their content. `topology` then has no filters."""
         return self.configuration.content if self.configuration else None
+
+    @property
+    def has_tables(self) -> bool:
+        """Return whether a ``for_each`` repeats an entry for rows, or for the values of a mapping."""
+        return any(checked.rows for checked in self.checked)
 
     def source_of(self, place: Place) -> Source:
         """Return the source file that contains a topology entry."""
@@ -244,7 +249,7 @@ def load_source(
     with collector_paused():
         if access is None:
             access = Access.of(source.file)
-        files = _Files(access, read, find)
+        files = IncludedFiles(access, read, find)
         loaded = [
             Loader(source, number, document, files).run(configure, kinds)
             for number, document in enumerate(_filled(source))
@@ -266,7 +271,7 @@ def load_source(
 
 def read_documents(source: Source, access: Access) -> list[Loader]:
     """Validate each non-empty document of a file with its includes, but resolve no names."""
-    files = _Files(access, None, None)
+    files = IncludedFiles(access, None, None)
     with collector_paused():
         return [Loader(source, number, document, files).read() for number, document in enumerate(_filled(source))]
 
@@ -276,7 +281,7 @@ def load_configuration(
 ) -> LoadedTopology:
     """Load the topology of broker configuration that has no manifest."""
     first = configuration.sources[0]
-    load = Loader(first, index, first.documents[0], _Files(access, None, None))
+    load = Loader(first, index, first.documents[0], IncludedFiles(access, None, None))
     load.add_configuration(configuration)
     return load.resolve(name, None)
 
@@ -305,32 +310,10 @@ def _filled(source: Source) -> list[Document]:
     return [document for document in source.documents if document.root is not None and not is_null(document.root)]
 
 
-class _Files:
-    """Reads included files and caches the matches of each pattern."""
-
-    def __init__(
-        self,
-        access: Access,
-        read: Callable[[str], Source] | None,
-        find: Callable[[str], Sequence[str]] | None,
-    ) -> None:
-        self.access = access
-        self.read = read or (lambda file: read_file(file, access))
-        self._find = find or access.find
-        self._found: dict[str, list[str]] = {}
-
-    def find(self, pattern: str) -> list[str]:
-        """Return the sorted matches of a pattern. Raise `OSError` or `ValueError`."""
-        matches = self._found.get(pattern)
-        if matches is None:
-            matches = self._found[pattern] = sorted(self._find(pattern))
-        return matches
-
-
 class Loader:
     """Builds a `LoadedTopology` from one document."""
 
-    def __init__(self, source: Source, index: int, document: Document, files: _Files) -> None:
+    def __init__(self, source: Source, index: int, document: Document, files: IncludedFiles) -> None:
         self.loaded = LoadedTopology(source, index, files.access, sources=[source])
         self.document = document
         self.files = files

@@ -192,3 +192,37 @@ def test_an_estate_above_a_limit_is_refused(module, limit, monkeypatch):
     report = checked()
     assert (codes(report), report.summary.brokers) == (["MOM102 error"], 0)
     assert "more than 2 " in report.findings[0].message
+
+
+@pytest.mark.parametrize(("row", "code"), [("⟦4,York,north,4,,⟧", "MOM502"), ("4,York,north,4,south,⟦70⟧", "MOM601")])
+def test_a_broken_requirement_shows_the_row(row, code):
+    topics = 'topics: {t: {publishers: [hub-north], subscribers: ["shop-*"], max_latency_ms: 60}}\n'
+    shops, (span,), _ = unmark(SHOPS.replace("38,,", "38,south,38") + row)
+    (finding,) = checked(
+        f"{TOPOLOGY.partition('topics:')[0]}{topics}failures: {{tolerate: {{links: 1}}}}", shops
+    ).findings
+    assert (finding.code, finding.related[-1].file, finding.related[-1].span) == (code, "shops.csv", span)
+
+
+@pytest.mark.parametrize(("hub", "code"), [("7", "MOM104"), ("{a: b}", "MOM102")])
+def test_a_wrong_row_of_a_bridged_topology_causes_no_missing_route(hub, code):
+    text = """momlint: 1
+x-rows: &rows [{n: 1, hub: 1}, {n: 2, hub: %s}]
+brokers: {"h{i}": {for_each: {i: [1]}}, "s{n}": {for_each: *rows}}
+routing: {protocol: relay}
+links: [{for_each: *rows, from: "s{n}", to: "h{hub}"}]
+topics: {t: {publishers: ["s*"], subscribers: [h1]}}
+"""
+    report = checked(text % hub)
+    assert codes(report) == [f"{code} error"]
+    assert "Proved" not in verdict(report)
+
+
+@pytest.mark.parametrize("last_row", ["4,York,nroth,4,,", "4,York,north,1,5,,"])
+def test_an_excerpt_masks_a_column_of_passwords(last_row):
+    header, *rows = [*SHOPS.splitlines(), last_row]
+    shops = "\r\n".join([f"{header},Admin password", *(f"{row},hunter2" for row in rows)])
+    write({"topology.yaml": TOPOLOGY, "shops.csv": shops})
+    text = run("check", "--engine", "graph", "topology.yaml")[1]
+    assert "shops.csv:5" in text
+    assert "hunter2" not in text

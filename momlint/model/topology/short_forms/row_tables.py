@@ -16,7 +16,6 @@ from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.model.topology.short_forms.ranges import as_cell, range_mistakes
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
-from momlint.source.csv_text import InvalidCsv
 from momlint.source.decoding import Text, decode
 from momlint.source.tables import CsvTable, MappingTable, Table
 
@@ -99,27 +98,17 @@ class TableFiles:
         if data is None:
             return None
         text, problems, _ = decode(data)
-        if problems:
-            self._add_source(file, text)
-            problem = replace(problems[0], file=file, help="save the sheet as CSV in UTF-8")
-            if character := fields_of(problem.message).get("name"):
-                problem = replace(problem, message=phrase("character-in-table", name=character), help="remove it")
-            self.problems.append(problem)
-            return None
-        try:
-            table = CsvTable(file, text, variables, MAX_ROWS + 1)
-        except InvalidCsv as error:
-            self._add_source(file, text)
-            start = text.starts[error.line - 1]
-            span = text.span(start, start + len(text.line(error.line - 1)))
-            self.problems.append(Problem("MOM102", span, error.message, error.help, file=file))
-            return None
+        table = CsvTable(file, text, variables, MAX_ROWS + 1)
         if len(table.rows) > MAX_ROWS:
             self._add_source(file, Text(""))
             entry.checked.is_too_large = True
             _refuse(entry, phrase("too-many-table-rows", file=entry.model.for_each, limit=MAX_ROWS), "split the estate")
             return None
         self._add_source(file, text)
+        table.mark_credentials()
+        if problem := _syntax_error(table, text, problems):
+            self.problems.append(replace(problem, file=file))
+            return None
         if not table.rows:
             _refuse(entry, phrase("table-without-rows", file=entry.model.for_each), "write a header, and rows below it")
             return None
@@ -145,6 +134,19 @@ class TableFiles:
 
     def _add_source(self, file: str, text: Text) -> None:
         self.sources.append(Source(file, text, documents=[], problems=[], suppressions=[], unreadable=0))
+
+
+def _syntax_error(table: CsvTable, text: Text, of_decoding: Sequence[Problem]) -> Problem | None:
+    """Return the first reason for which a file is not a table."""
+    if of_decoding:
+        if character := fields_of(of_decoding[0].message).get("name"):
+            return replace(of_decoding[0], message=phrase("character-in-table", name=character), help="remove it")
+        return replace(of_decoding[0], help="save the sheet as CSV in UTF-8")
+    if table.error is None:
+        return None
+    start = text.starts[table.error.line - 1]
+    span = text.span(start, start + len(text.line(table.error.line - 1)))
+    return Problem("MOM102", span, table.error.message, table.error.help)
 
 
 def _refuse(entry: WrittenEntry, message: str, help_: str) -> None:

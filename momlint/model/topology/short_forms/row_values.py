@@ -96,7 +96,7 @@ class _RowReader:
         self._written = written
         self._entry = entry
         self._template = changed(written.model, for_each=None)
-        self._typed = written.checked.typed_variables.get(written.place.path, ())
+        self._typed = written.checked.typed_variables.get(written.place.path, [])
         # The model for each set of values of the typed variables.
         self._models: dict[tuple[str, ...], Any] = {(): self._template}
         # The number of the first row with each set of cells in the used columns.

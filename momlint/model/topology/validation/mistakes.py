@@ -92,10 +92,8 @@ class Mistakes:
     def report(self, plain: dict[Any, Any], details: Sequence[ErrorDetails]) -> list[Draft]:
         """Return the findings for the validation errors of `plain`, which must be the complete, unmodified tree."""
         extras: dict[Path, list[str]] = {}
-        located: list[tuple[ErrorDetails, Path, bool]] = []
-        for detail in details:
-            path, at_key = route_of(plain, detail["loc"])
-            located.append((detail, path, at_key))
+        located = self.located(plain, details)
+        for detail, path, _ in located:
             if detail["type"] == "extra_forbidden":
                 extras.setdefault(path[:-1], []).append(str(path[-1]))
         # The location, message and help text of each error, grouped so that repeats can share one finding.
@@ -138,6 +136,19 @@ class Mistakes:
             else:
                 self.draft(place, phrase("same-error", message=message, count=len(alike) - 1), help_, related)
         return self.drafts
+
+    def located(self, plain: dict[Any, Any], details: Sequence[ErrorDetails]) -> list[tuple[ErrorDetails, Path, bool]]:
+        """Return each error with the result of `route_of`. A cell that entries share through an anchor counts once."""
+        located = []
+        wrong_cells: set[int] = set()
+        for detail in details:
+            path, at_key = route_of(plain, detail["loc"])
+            if path[2:3] == ("for_each",):
+                if id(self.node_at(path)) in wrong_cells:
+                    continue
+                wrong_cells.add(id(self.node_at(path)))
+            located.append((detail, path, at_key))
+        return located
 
     def wrong_word(self, path: Path, words: Sequence[str]) -> Draft:
         """Return the finding for a scalar that is not one of `words`."""

@@ -40,7 +40,7 @@ def set_aside(plain: dict[Any, Any], details: Sequence[ErrorDetails]) -> dict[Pa
         values: list[Any] = [plain]
         for segment in path:
             # The path of a null key is not in the data.
-            values.append(values[-1][segment] if isinstance(values[-1], list) else values[-1].get(segment, {}))
+            values.append(values[-1][segment] if isinstance(segment, int) else values[-1].get(segment, {}))
         entry, parent, value = values[2], values[-2], values[-1]
         variable = VARIABLE.fullmatch(value) if isinstance(value, str) else None
         # A misspelt `for_each` has its own finding.
