@@ -39,6 +39,7 @@ nav:
       - Check routes: routed/check-routes.md
       - Plan recovery tables: routed/plan-recovery-tables.md
       - Bridged topologies: reference/bridged-topologies.md
+      - Compare with a deployment: guides/compare-with-a-design.md
       - Write specifications: guides/write-specifications.md
       - Edit in the studio: guides/edit-in-the-studio.md
       - Simulate traffic: routed/simulate-traffic.md

@@ -316,6 +316,8 @@ class Finding:
     shared_entry: SharedEntry | None = field(default=None, hash=False, compare=False, repr=False)
     #: With ``--base``: whether its client had a fault in the base, or the change edits the cause of a broker's doubt.
     stays_warning: bool = field(default=False, hash=False, compare=False, repr=False)
+    #: The difference from a design that it belongs to, and its rank among those findings. The report keeps the first.
+    mistake: tuple[str, int] | None = field(default=None, hash=False, compare=False, repr=False)
     #: The findings with the same cause, which the report omits. Workers do not send this field, so it must be the last.
     repeats: tuple[Finding, ...] = field(
         default=(), hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
@@ -547,6 +549,8 @@ class Proof:
     untracked: tuple[str, ...] = ()
     #: The engines behind each checked property. A property without an entry rests on a comparison of settings.
     credits: dict[Property, Credit] = field(default_factory=dict)
+    #: Names the links and brokers that count as a topology file states them, although no configuration confirms that.
+    written_only: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -76,6 +76,7 @@ class Property(enum.StrEnum):
     CLIENT_ACCESS = "client-access"
     INTERNAL_ROUTING = "internal-routing"
     LINKS = "links"
+    DESIGN = "design-conformance"
 
 
 #: The properties that an entry of ``topics`` can require.
@@ -228,6 +229,8 @@ class ExemptRoute(NamedTuple):
 ACCEPTED_EXEMPTIONS = "accepted-exemptions"
 #: The condition that every run with ``--base`` assumes.
 BASE_RUNS = "base-runs"
+#: The condition that links and settings exist which only a topology file has.
+WRITTEN_ONLY = "written-only"
 
 
 class Assumption(NamedTuple):

@@ -67,7 +67,8 @@ def needs_causes(result: FileResult, opened: Opened, options: Options) -> bool:
 
 def needs_corrections(result: FileResult, opened: Opened, options: Options) -> bool:
     """Return whether the run looks for the edit that delivers a message, or that grants a missing right."""
-    reported = (finding for finding in result.findings if not finding.is_hidden)
+    # A difference from the design already shows the edit for its consequences.
+    reported = (finding for finding in result.findings if not (finding.is_hidden or finding.mistake))
     is_blocked = any(finding.code == "MOM803" or finding.reason == "user-lacks-right" for finding in reported)
     return options.finds_corrections and is_blocked
 

@@ -350,7 +350,7 @@ def lead_to_corrections(result: FileResult, opened: Opened, options: Options, se
     """Move each MOM803 finding to the smallest edit that delivers its message. Its location becomes its anchor."""
     corrector = Corrector(opened, options)
     for index, finding in enumerate(result.findings):
-        if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause:
+        if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
             continue
         if corrections := corrector.of_finding(finding).corrections:
             result.findings[index] = _moved(finding, corrections, corrector.required)

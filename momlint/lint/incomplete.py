@@ -49,11 +49,12 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     if not gaps:
         return result
     _withdraw_uncertain(result, opened, options, services)
+    needs_values = analysis_gaps or options.policies or Property.DESIGN in result.proof.checked
     # Remove the idle gaps: those about a cluster that nothing uses, or those that the worst case shows to be harmless.
     if all(has_aspect(gap, Aspect.CLUSTERING) for gap in gaps) and not (options.policies or _has_connections(opened)):
         idle = _remove_notes(result, {*gaps}, opened, options)
         gaps = [gap for gap in gaps if gap not in idle]
-    elif opened.assuming is not None and not (analysis_gaps or options.policies) and all(map(is_bounded, gaps)):
+    elif opened.assuming is not None and not needs_values and all(map(is_bounded, gaps)):
         # The worst case covers only gaps of the input that change the topics or the ends of known routes.
         from momlint.lint.relevance import idle_gaps
 

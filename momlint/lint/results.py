@@ -207,6 +207,7 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.external += part.external
     total.external_resources += part.external_resources
     total.assumed_objects += part.assumed_objects
+    total.written_only += part.written_only
     total.gaps += part.gaps
     total.requirements += part.requirements
     total.exemptions += part.exemptions

@@ -36,6 +36,8 @@ def repeated_scenarios(parts: Sequence[LoadedTopology]) -> int:
     counters = [*map(tolerance_of, relays)]
     declared = (scenario for relay in relays for scenario in colours_of(relay) if not is_tolerated(scenario))
     names = [scenario.colour.name for scenario in declared if scenario.colour]
+    if any(topology.tolerate and {"among", "sites"} & topology.tolerate.key_places.keys() for topology in failing):
+        return len(names) - len(set(names))  # Each part has tolerated failures of its own.
     in_parts = sum(counter.failures for counter in counters) + len(names)
     return in_parts - counters[0].failures_with(counters[1:]) - len(set(names))
 

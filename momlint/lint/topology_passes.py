@@ -49,6 +49,17 @@ def relate_to_requirements(result: FileResult, opened: Opened, options: Options,
     return result
 
 
+def compare_with_design(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    """Compare the brokers and links of a topology file with those of its broker configuration."""
+    for loaded, part in _parts(result, opened):
+        if loaded.topology is not None and loaded.design is not None and not part.is_only_delivery:
+            from momlint.lint.designs.checking import compare
+            from momlint.lint.designs.context import Sides
+
+            compare(result, part, Sides(opened, loaded, loaded.design), options)
+    return result
+
+
 def collect_findings(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
     """Move each topology's findings into the result. Hide those that it ignores, or that outdated tables cause."""
     for loaded, part in _parts(result, opened):
@@ -78,4 +89,9 @@ def _parts(result: FileResult, opened: Opened) -> Iterable[tuple[LoadedTopology,
     return () if opened.wanted else zip(opened.topologies, result.by_topology, strict=True)
 
 
-TOPOLOGY_PASSES: Final[tuple[Pass, ...]] = (relate_to_requirements, collect_findings, join_scenarios)
+TOPOLOGY_PASSES: Final[tuple[Pass, ...]] = (
+    relate_to_requirements,
+    compare_with_design,
+    collect_findings,
+    join_scenarios,
+)

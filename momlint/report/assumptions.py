@@ -11,6 +11,7 @@ from momlint.findings import Proof, Report
 from momlint.findings.verdict import (
     ACCEPTED_EXEMPTIONS,
     BASE_RUNS,
+    WRITTEN_ONLY,
     Assumption,
     ReachingClient,
     RequirementState,
@@ -22,6 +23,8 @@ from momlint.findings.verdict import (
 
 #: The verdict describes this many accepted exemptions.
 _MAX_ACCEPTED: Final = 3
+#: The full and the short verdict name this many assumed links and brokers.
+_MAX_WRITTEN, _MAX_WRITTEN_BRIEFLY = 20, 3
 #: The singular and plural verb phrase for each condition of a link, in the order in which a message needs them.
 _CONDITIONS: Final = {
     "start": ("starts", "start"),
@@ -168,9 +171,16 @@ def assumed_briefly(report: Report) -> str:
     clauses = [f"{noun} {joined([*verbs])}" for noun, verbs in (("links", of_links), ("services", of_clients)) if verbs]
     wordings = _OTHER_CONDITIONS | _RECOVERY_MODES | _BRIEFLY
     wordings |= {condition: texts[0] for condition, texts in _guessed(report.verdict).items() if len(texts) == 1}
+    wordings[WRITTEN_ONLY] = _written_only(report.proof, _MAX_WRITTEN_BRIEFLY)
     clauses += (wordings[condition] for condition in conditions if condition in wordings)
     clauses += (proviso for claim in report.proof.claims for proviso in claim.provisos)
     return f"Assumed: {'; '.join(dict.fromkeys(clauses))}." if clauses else ""
+
+
+def _written_only(proof: Proof, most: int) -> str:
+    """Return the clause about the links and brokers that no configuration confirms. It names `most` of them."""
+    names = sorted(set(proof.written_only))
+    return f"{listed(names, most, plain=True)} {'works' if len(names) == 1 else 'work'} as written"
 
 
 def _guessed(verdict: Verdict) -> dict[str, list[str]]:
@@ -211,6 +221,8 @@ def assumed_conditions(report: Report) -> Iterator[str]:
         if condition == "bound-objects":
             objects = listed(sorted(set(report.proof.assumed_objects)), plain=True)
             yield f"Assumed: applications declare {objects}, which bindings need."
+        elif condition == WRITTEN_ONLY:
+            yield f"Assumed: {_written_only(report.proof, _MAX_WRITTEN)}."
         elif condition == ACCEPTED_EXEMPTIONS:
             yield from exempt_lines(report.proof)
         elif clauses := _guessed(report.verdict).get(condition, []):

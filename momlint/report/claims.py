@@ -106,6 +106,8 @@ def _claims(report: Report, *, with_provisos: bool) -> Iterator[str]:
         routes = counted(summary.pairs, "publisher-to-subscriber route" if summary.topics else "broker-to-broker route")
         topics = f" ({counted(summary.topics, 'topic')})" if summary.topics else ""
         yield f"{routes}{topics} {'delivers' if summary.pairs == 1 else 'deliver'}"
+    if holds(verdict, Property.DESIGN):
+        yield "the deployment matches its design"
     if proof.slowest_ms and holds(verdict, Property.BUDGETS):
         yield f"routes with a latency budget take at most {proof.slowest_ms:,.15g} ms"
     if proof.specifications and holds(verdict, Property.SPECIFICATIONS):

@@ -102,3 +102,5 @@ MOM840: W ignored-setting
 MOM849: W separate-replicas
 MOM850: W renamed-on-one-side
 MOM854: E connection-broken
+MOM855: E differs-from-design
+MOM856: W not-in-configuration

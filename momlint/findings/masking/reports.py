@@ -29,6 +29,7 @@ def mask_report(report: Report) -> None:
     report.failures = [rewritten(failure, mask) for failure in report.failures]
     report.proof.external = mask_data(report.proof.external)
     report.proof.external_resources = tuple((noun, mask(name)) for noun, name in report.proof.external_resources)
+    report.proof.written_only = mask_data(report.proof.written_only)
     report.uncertified = mask_data(report.uncertified)
     report.sections = [
         replace(section, title=mask(section.title), lines=mask_data(section.lines), data=mask_data(section.data))

@@ -113,6 +113,8 @@ class Filter(NamedTuple):
     durability: Durability = KEPT
     #: Whether the filter is a shared subscription, whose members get one copy between them.
     is_shared: bool = False
+    #: Whether the product adds the filter without a setting. The comparison with a design skips its topics.
+    is_built_in: bool = False
 
     def prefixed(self, prefix: str) -> Filter:
         """Return the filter with `prefix` in front of the topics that it forwards."""
@@ -230,6 +232,8 @@ class Route(NamedTuple):
     assumes: tuple[str, ...] = ()
     #: Set if the route stands for a chain of other connections. It cannot work if a whole cut is faulty.
     cuts: tuple[Cut, ...] = ()
+    #: Whether it is a short cut for a path of several links, so that no connection joins its ends.
+    is_shortcut: bool = False
     #: The cost of a link between routers. Such a link carries all messages in both directions.
     cost: int = 1
     #: What happens to the messages that are published while the route is down.

@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from momlint.model.facts.selectors import LinkSelector
     from momlint.model.facts.stores import Cluster
     from momlint.model.network.content import ContentNetwork
+    from momlint.model.topology.design import Design
     from momlint.model.topology.model import BrokerEntry
     from momlint.source.node_names import NodeNames
 
@@ -75,6 +76,8 @@ class LoadedTopology:
     #: The broker configuration that the topology includes, if any.
     configuration: LoweredConfiguration | None = None
     origins: Origins = field(default_factory=Origins)
+    #: What the file states about the brokers and links of `configuration`, if anything.
+    design: Design | None = None
 
     @property
     def content(self) -> ContentNetwork | None:
@@ -464,6 +467,7 @@ class Loader:
                 names=files.names,
                 workloads=workloads,
             )
+        loaded.design = resolver.design
         has_messages = any(checked.messages for checked in self.checked)
         if has_messages and loaded.topology is not None and loaded.content is None:
             resolver.drafts += reject_messages(loaded.topology)

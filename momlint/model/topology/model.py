@@ -315,6 +315,10 @@ class TopologyFile(Model):
         ]
         | None
     ) = Field(None, description="The folder or file whose brokers this file describes, relative to this file.")
+    design: Flag = Field(
+        False,
+        description="If true, `brokers` and `links` are the whole network, and the brokers' config files must match.",
+    )
     brokers: (
         Annotated[
             dict[Id, Annotated[BrokerEntry | None, Takes("a mapping of attributes, or nothing")]],

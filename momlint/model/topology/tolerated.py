@@ -73,6 +73,11 @@ class ToleratedCase(NamedTuple):
         """Return the most elements that fail at once."""
         return sum(limit.most for limit in self)
 
+    @property
+    def members(self) -> int:
+        """Return the most members of clusters that fail one by one. ``among`` cannot select any."""
+        return self.brokers.most if self.brokers.among is None else 0
+
     def covers_groups(self, groups: Collection[int]) -> bool:
         """Return whether some groups and sites may fail at once."""
         sites = [group for group in groups if self.sites.allows(group)]

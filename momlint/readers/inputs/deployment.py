@@ -73,7 +73,11 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
     read_again = partial(_read, deployment, workspace, skip_optional=skip_optional)
     read = read_again({}, widen=False)
     if description is not None and description.has_facts:
-        facts = description.read_facts(_parts(deployment, read, None, description), deployment.peers)
+        parts = _parts(deployment, read, None, description)
+        description.match_names(parts, deployment.peers)
+        if description.names:
+            parts = _parts(deployment, read, None, description)
+        facts = description.read_facts(parts, deployment.peers)
         deployment, versions = deployment._replace(peers=facts.peers), facts.versions
         redirects_clients = bool(facts.hosts and deployment.clients)
         if redirects_clients:
@@ -273,7 +277,7 @@ def _parts(
     part_of = partial(
         DeploymentPart,
         peers=peers,
-        preferred_names=read.names,
+        preferred_names={**read.names, **description.names} if description else read.names,
         assumption=assumption,
         written=written,
         visitors=read.visitors,

@@ -31,6 +31,11 @@ def described_together(
     # A cluster that nothing links to takes part only if the documents name it.
     chosen = [deployment for deployment in selected if deployment.name in named or not deployment.has_only_servers]
     linking = [deployment.name for deployment in chosen if not deployment.has_only_servers]
+    if any(checked.model and checked.model.design for checked in documents):
+        # A missing link may split a designed network. Environments, unlike such pieces, repeat their broker names.
+        names = [{name for part in parts[deployment.name] for name in part.configured} for deployment in chosen]
+        if named and sum(map(len, names)) == len(set().union(*names)):
+            return chosen
     if len(linking) > 1 and not named.issuperset(linking):
         return []
     # Two deployments of one family may be two environments, or may have lost the link between them.

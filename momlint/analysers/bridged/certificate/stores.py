@@ -149,8 +149,8 @@ def _failures(topology: Topology, members: set[str]) -> Iterator[tuple[set[str],
     groups = {frozenset(members.intersection(group.members)) for group in topology.groups} - {frozenset()}
     for case in (topology.tolerate or Tolerate()).cases:
         for size in range(min(case.groups.most, len(groups)) + 1):
-            if size == 0 and not case.brokers.most:
+            if size == 0 and not case.members:
                 continue
             for chosen in combinations(groups, size):
                 if working := members.difference(*chosen):
-                    yield members - working, min(case.brokers.most, len(working) - 1)
+                    yield members - working, min(case.members, len(working) - 1)

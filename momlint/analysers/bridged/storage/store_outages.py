@@ -61,7 +61,7 @@ def situations_of(relay: Relay) -> list[Situation]:
                 situations.append(Situation(outage, colour, moves))
     for case in (topology.tolerate or Tolerate()).cases:
         outage = _outage_of(topology, case)
-        if outage.brokers or outage.groups:
+        if case.brokers.most or outage.groups:
             situations.append(Situation(outage))
             situations += _tolerated_takeovers(relay, outage, case.brokers)
     return situations
@@ -70,14 +70,14 @@ def situations_of(relay: Relay) -> list[Situation]:
 def _outage_of(topology: Topology, case: ToleratedCase) -> Outage:
     """Return the failures of members that a case of ``tolerate`` covers.
 
-    It ignores ``among``, and joins sites with groups. Resolution rejects both keys if a cluster has several members.
+    It joins sites with groups. Resolution rejects ``among`` and ``sites`` if they select a cluster of several members.
     """
     groups = tuple(
         RiskGroup(group.name, frozenset(group.members) | _processes(topology, group.brokers))
         for number, group in enumerate(topology.groups)
         if case.covers_groups([number])
     )
-    return Outage(case.brokers.most, case.groups.most + case.sites.most, groups)
+    return Outage(case.members, case.groups.most + case.sites.most, groups)
 
 
 def declared_outages(topology: Topology) -> list[Outage]:
@@ -109,9 +109,10 @@ def _tolerated_takeovers(relay: Relay, outage: Outage, brokers: FailureLimit) ->
             run = {broker for member in members for broker in membership.set_of[member].brokers}
             standalone = tuple(broker for broker in failed if broker not in run)
             already_failed = _processes(topology, standalone).union(members)
-            are_tolerated = len(already_failed) <= outage.brokers and all(map(brokers.allows, failed))
+            are_tolerated = len(already_failed) <= brokers.most and all(map(brokers.allows, failed))
             if (outage.groups or are_tolerated) and (moves := _moves(relay, failed)):
-                yield Situation(outage._replace(given=already_failed), None, moves)
+                most = max(outage.brokers, len(already_failed)) if are_tolerated else outage.brokers
+                yield Situation(outage._replace(brokers=most, given=already_failed), None, moves)
 
 
 class StoreAvailability(CrossCheck):

@@ -220,7 +220,7 @@ def trials_of(outcomes: Outcomes, stoppers: Stoppers) -> Iterator[StoreTrial]:
     relay = outcomes.relay
     normal = Scenario(relay, ())
     tolerance = relay.topology.tolerate or Tolerate()
-    budget = tolerance.brokers
+    budget = max(case.members for case in tolerance.cases)
     yield from _with_members(normal, 0, stoppers)
     for scenario in colours_of(relay):
         if scenario.failed:
@@ -231,8 +231,8 @@ def trials_of(outcomes: Outcomes, stoppers: Stoppers) -> Iterator[StoreTrial]:
         brokers = [element for element in scenario.failed if element.kind in ("broker", "member")]
         is_leaf = any(_is_idle(scenario, element.brokers, leaves) for element in brokers)
         if not is_leaf or any(member in stoppers.cluster_of for member in scenario.members):
-            most = max(case.brokers.most for case in tolerance.cases if covers(case, scenario.failed))
-            yield from _with_members(scenario, most - sum(element.size for element in brokers), stoppers)
+            most = max(case.members for case in tolerance.cases if covers(case, scenario.failed))
+            yield from _with_members(scenario, max(most - sum(element.size for element in brokers), 0), stoppers)
 
 
 def _is_idle(scenario: Scenario, brokers: Sequence[int], leaves: set[int]) -> bool:

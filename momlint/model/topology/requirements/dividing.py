@@ -30,7 +30,7 @@ from momlint.model.topology.validation.validate import Path, ValidatedDocument, 
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
-    from momlint.model.topology.model import TopicEntry
+    from momlint.model.topology.model import FailuresEntry, TopicEntry
 
 T = TypeVar("T")
 
@@ -84,7 +84,9 @@ def divide(documents: Sequence[ValidatedDocument], candidates: Sequence[Candidat
         named = {number for number, candidate in enumerate(candidates) if candidate.routed} or {0}
     first = min(named)
     edges = [(home[0], number) for home in homes.values() for number in home]
-    failing = _member_owners(candidates) | owners
+    failing = _link_owners(documents, homes) | _member_owners(candidates) | owners
+    placed = (name for checked in documents for name, entry in _items(checked, ("brokers",)) if entry and entry.site)
+    with_sites = sorted({number for name in placed for number in owners.get(name, ())})
     groups: list[tuple[list[int], list[ValidatedDocument] | None]] = []
     for group in sorted(map(sorted, connected(range(len(candidates)), edges))):
         selection = _Selection(
@@ -94,12 +96,14 @@ def divide(documents: Sequence[ValidatedDocument], candidates: Sequence[Candidat
             owners=owners,
             failing=failing,
             homes=homes,
+            with_sites=with_sites,
         )
         selected = [selection.of(document, checked) for document, checked in enumerate(documents)]
         if _has_durable(documents) and not _has_durable(selected):
             selected = [*map(_without_restarts, selected)]
         has_brokers = any(checked.model and checked.model.brokers for checked in selected)
-        groups.append((group, selected if selection.has_requirements or has_brokers else None))
+        is_design = any(checked.model and checked.model.design for checked in selected)
+        groups.append((group, selected if selection.has_requirements or has_brokers or is_design else None))
     return Division(groups, conflicts)
 
 
@@ -115,6 +119,8 @@ def written_names(documents: Sequence[ValidatedDocument]) -> set[str]:
                 names.update(name for member in members or () for name in selectors_in(member))
         clients = [item for _, topic in _items(checked, ("topics",)) if topic for item in client_items(topic)]
         names.update(name for item in clients for name in (item.client, getattr(item, "broker", None)) if name)
+        if any(document.model and document.model.design for document in documents):
+            names.update(name for name, _ in _items(checked, ("brokers",)))
         external.update(name for name, entry in _items(checked, ("brokers",)) if entry and entry.external)
     return names - external
 
@@ -184,6 +190,18 @@ def _client_owners(topic: TopicEntry, clients: HopIndex, owners: Mapping[str, li
                 yield numbers
 
 
+def _link_owners(
+    documents: Sequence[ValidatedDocument], homes: Mapping[tuple[int, Path, Any], list[int]]
+) -> dict[str, list[int]]:
+    """Return the candidates that have each written link id."""
+    owners = {}
+    for document, checked in enumerate(documents):
+        for position, link in _items(checked, ("links",)):
+            if link.id:
+                owners[link.id] = homes.get((document, ("links",), position), [])
+    return owners
+
+
 def _member_owners(candidates: Sequence[CandidateTopology]) -> dict[str, list[int]]:
     """Return the candidates that have each name of a cluster or member."""
     owners: dict[str, list[int]] = defaultdict(list)
@@ -249,6 +267,8 @@ class _Selection(NamedTuple):
     #: `owners`, with the names of clusters and their members.
     failing: Mapping[str, Sequence[int]]
     homes: Mapping[tuple[int, Path, Any], Sequence[int]]
+    #: The candidates that have a broker with a ``site``.
+    with_sites: Sequence[int]
 
     def of(self, document: int, checked: ValidatedDocument) -> ValidatedDocument:
         """Return a document without the entries of other topologies."""
@@ -274,6 +294,8 @@ class _Selection(NamedTuple):
                 values[path][name] = [*map(self._narrowed, _only(members or [], keys, (*path, name), kept))]
         brokers = {name: entry for name, entry in _items(checked, ("brokers",)) if self._has(self.owners.get(name, ()))}
         values["brokers",] = brokers or None
+        if checked.model.failures is not None:
+            values |= self._tolerated(checked.model.failures, kept)
         if not self.has_requirements:
             values |= {("failures",): None, ("groups",): None, ("routing",): None}
         # Build the new model. A path of two keys lies in `failures`.
@@ -304,6 +326,23 @@ class _Selection(NamedTuple):
             own = [name for name in items_of(end) if name not in self.owners or self._has(self.owners[name])]
             ends.append(SelectorList(own) if own else end)
         return LinksBetween(ends)
+
+    def _tolerated(self, failures: FailuresEntry, kept: dict[Path, list[int]]) -> dict[Path, Any]:
+        """Return ``tolerate`` without the brokers and sites of other topologies, if it selects any."""
+        if not any(case.among or case.sites for _, case in failures.tolerated_cases()):
+            return {}
+        cases = []
+        for path, written in failures.tolerated_cases():
+            case = written if self._has(self.with_sites) else changed(written, sites=0)
+            if case.among:
+                names = [case.among] if isinstance(case.among, str) else case.among
+                keys = [position for position, name in enumerate(names) if self._has(self.owners.get(name, ()))]
+                if not keys:
+                    case = changed(case, among=None, brokers=0)
+                elif len(keys) < len(names):
+                    case = changed(case, among=_only(names, keys, (*path, "among"), kept))
+            cases.append(case)
+        return {("failures", "tolerate"): cases if isinstance(failures.tolerate, list) else cases[0]}
 
     def _has(self, candidates: Sequence[int]) -> bool:
         """Return whether this topology has one of the candidates. An empty list belongs to the first topology."""

@@ -20,12 +20,17 @@ if TYPE_CHECKING:
 Filter = TypeVar("Filter", LinkFilter, Interest)
 
 
-def resolve_bridged(context: ResolutionContext, brokers: BrokerResolver, topology: Topology) -> None:
-    """Add ``routing.syntax``, ``routing.guard``, subscriptions and publications to the topology."""
+def resolve_bridged(context: ResolutionContext, brokers: BrokerResolver, topology: Topology, designed: int) -> None:
+    """Add ``routing.syntax``, ``routing.guard``, subscriptions and publications to the topology.
+
+    The first `designed` documents are a design, whose ``guard`` is only compared with that of the brokers.
+    """
     first: dict[str, Place] = {}
     for number, model in context.models:
         for name in ("syntax", "guard"):
             if model.routing is None or f"routing.{name}" not in context.documents[number].order:
+                continue
+            if name == "guard" and number < designed:
                 continue
             place = Place(number, ("routing", name), "key")
             if first.setdefault(name, place) is not place:
@@ -43,24 +48,27 @@ def resolve_bridged(context: ResolutionContext, brokers: BrokerResolver, topolog
         for name, queue in (model.queues or {}).items():
             for role, clients in (("producers", queue.producers), ("consumers", queue.consumers)):
                 brokers.look_up_list(clients or (), number, ("queues", name, role))
-    topology.links = [_with_valid_filters(context, topology, link) if link.filters else link for link in topology.links]
-    topology.subscriptions = topology.subscriptions and _valid(context, topology, topology.subscriptions)
-    topology.publications = topology.publications and _valid(context, topology, topology.publications)
+    topology.links = [with_valid_filters(context, topology.syntax, link) for link in topology.links]
+    topology.subscriptions = topology.subscriptions and _valid(context, topology.syntax, topology.subscriptions)
+    topology.publications = topology.publications and _valid(context, topology.syntax, topology.publications)
 
 
-def _with_valid_filters(context: ResolutionContext, topology: Topology, link: Link) -> Link:
-    filters = link.filters or ()
-    valid = _valid(context, topology, filters)
+def with_valid_filters(context: ResolutionContext, syntax: Syntax, link: Link) -> Link:
+    """Report the invalid filters of a link, and return it without them."""
+    filters = link.filters
+    if not filters:
+        return link
+    valid = _valid(context, syntax, filters)
     return replace(link, filters=tuple(valid)) if len(valid) < len(filters) else link
 
 
-def _valid(context: ResolutionContext, topology: Topology, filters: Sequence[Filter]) -> list[Filter]:
+def _valid(context: ResolutionContext, syntax: Syntax, filters: Sequence[Filter]) -> list[Filter]:
     """Return the valid filters. Report Kafka regular expressions that cannot be compiled, and misuse of `to`."""
     valid = []
     for entry in filters:
-        mistake = regex_mistake(entry.filter, entry.syntax or topology.syntax, entry.place)
+        mistake = regex_mistake(entry.filter, entry.syntax or syntax, entry.place)
         if mistake is None and isinstance(entry, LinkFilter) and (entry.to or entry.to_syntax):
-            mistake = _fixed_topic_mistake(entry, topology.syntax)
+            mistake = _fixed_topic_mistake(entry, syntax)
         if mistake is None:
             valid.append(entry)
         else:

@@ -6,7 +6,7 @@ and `unknown` reports them later.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -22,7 +22,7 @@ from momlint.model.topology.validation.validate import SECTIONS, Path
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
-    from momlint.model.topology.model import BrokerEntry, GuardEntry
+    from momlint.model.topology.model import BrokerEntry, GuardEntry, TopologyFile
 
 
 def guard_of(entry: GuardEntry | None) -> Guard | None:
@@ -39,14 +39,15 @@ class BrokerResolver:
         self.declared: list[Broker] = []
         self.index: dict[str, int] = {}
         self.unknown: dict[str, list[Place]] = {}
+        #: The servers of each cluster that a design declares as one broker.
+        self.clusters: Mapping[str, Sequence[str]] = {}
         self._hosted: dict[str, list[int]] = {}
         self._matches: dict[str, list[int]] = {}
 
     def resolve(self, completing: int) -> None:
         """Read the brokers of all documents. From document `completing` on, repeated brokers are merged."""
         for number, model in self._context.models:
-            for name, entry in (model.brokers or {}).items():
-                place = Place(number, ("brokers", name))
+            for name, place, entry in self._entries(number, model):
                 if name in self.index and number >= completing and entry is not None:
                     self._merge(self.index[name], entry, place)
                     continue
@@ -76,6 +77,20 @@ class BrokerResolver:
                     )
                 )
 
+    def _entries(self, number: int, model: TopologyFile) -> Iterator[tuple[str, Place, BrokerEntry | None]]:
+        """Yield the brokers of a document. The entry of a cluster stands for each server that has none."""
+        entries = model.brokers or {}
+        for name, entry in entries.items():
+            place = Place(number, ("brokers", name))
+            if name in self.clusters:
+                yield from ((server, place, entry) for server in self.clusters[name] if server not in entries)
+            else:
+                yield name, place, entry
+
+    def named(self, name: str) -> list[int]:
+        """Return the broker with a declared name, or the servers of the cluster with that name."""
+        return [self.index[server] for server in self.clusters.get(name, (name,))]
+
     def _merge(self, index: int, entry: BrokerEntry, place: Place) -> None:
         """Merge settings from a broker's config file into its manifest entry. The manifest takes precedence."""
         broker = self.declared[index]
@@ -93,6 +108,8 @@ class BrokerResolver:
         meanings = list(self.names.aliases.get(name, ()))
         if broker is None and len(meanings) == 1:
             broker = self.index.get(meanings[0])
+        if broker is None and name in self.clusters:
+            broker = self.named(name)[0]
         if broker is None:
             self.unknown.setdefault(name, []).append(Place(number, path, part))
         return broker
@@ -143,12 +160,15 @@ class BrokerResolver:
         """Return the brokers that a name or a selector matches. Record the reference if there are none."""
         if pattern in self.index:
             return [self.index[pattern]]
+        if pattern in self.clusters:
+            return self.named(pattern)
         if not has_selector_syntax(pattern):
             named = self.look_up(pattern, number, path, part)
             return [] if named is None else [named]
         if pattern not in self._matches:
             ids = [*self.selectable.select(pattern, {})]
             ids += (id_ for alias in matching_names(pattern, self.names.aliases) for id_ in self.names.aliases[alias])
+            ids += (id_ for cluster in matching_names(pattern, self.clusters) for id_ in self.clusters[cluster])
             matching = (self.index[id_] for id_ in dict.fromkeys(ids) if id_ in self.index)
             self._matches[pattern] = [broker for broker in matching if self.declared[broker].part_of is None]
         if not self._matches[pattern]:

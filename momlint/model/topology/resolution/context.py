@@ -34,6 +34,7 @@ class ResolutionContext:
         self.models: list[tuple[int, TopologyFile]] = [
             (number, checked.model) for number, checked in enumerate(documents) if checked.model is not None
         ]
+        self.is_design = any(model.design for _, model in self.models)
         self.lost = set(lost).union(*(checked.lost for checked in documents))
         self.incomplete = set(self.lost).union(*(checked.incomplete for checked in documents))
         self.drafts: list[Draft] = []

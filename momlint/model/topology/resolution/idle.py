@@ -34,6 +34,7 @@ def _idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: boo
     has_deployment = any(model.deployment is not None for _, model in context.models)
     # An unreadable part of the file may have had a `config`.
     may_have_files = has_deployment or "brokers" in context.incomplete or any(entry.config for _, _, entry in brokers)
+    yield from _idle_design_keys(context, may_have_files=may_have_files)
     if has_deployment or "brokers" in context.incomplete:
         brokers = []  # Any broker may have a configuration file.
     for number, name, entry in brokers:
@@ -57,3 +58,22 @@ def _idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: boo
             if publication.local:
                 index = context.source_index(number, ("publications",), position)
                 yield Place(number, ("publications", index, "local"), "key"), phrase("only-for-subscriptions")
+
+
+def _idle_design_keys(context: ResolutionContext, *, may_have_files: bool) -> Iterator[tuple[Place, str]]:
+    """Like `_idle_keys`, for ``design`` and ``assumed``."""
+    for number, model in context.models:
+        for name, entry in (model.brokers or {}).items():
+            if entry is None or not entry.assumed:
+                continue
+            if not may_have_files:
+                yield Place(number, ("brokers", name, "assumed"), "key"), phrase("needs-configuration")
+            elif entry.transit and entry.guard is None:
+                yield Place(number, ("brokers", name, "assumed"), "key"), phrase("assumed-needs-setting")
+        if may_have_files:
+            continue
+        if model.design:
+            yield Place(number, ("design",), "key"), phrase("needs-configuration")
+        for index, link in context.indexed(number, ("links",), model.links or ()):
+            if link.assumed:
+                yield Place(number, ("links", index, "assumed"), "key"), phrase("needs-configuration")

@@ -17,7 +17,7 @@ from momlint.model.topology.syntaxes import Syntax
 from momlint.model.topology.validation.validate import Path
 
 if TYPE_CHECKING:
-    from momlint.model.topology.model import FilterEntry, LinkEntry
+    from momlint.model.topology.model import FilterEntry, LinkEntry, TopologyFile
     from momlint.model.topology.sections.link_model import ChoiceEntry
 
 
@@ -74,11 +74,17 @@ class Links:
         self.names = LinkNames()
         self.unknown: dict[str, list[Place]] = {}
 
-    def resolve(self) -> None:
-        """Read the links of all documents, dropping those with invalid endpoints."""
-        for number, model in self._context.models:
+    def resolve(self, models: Sequence[tuple[int, TopologyFile]]) -> None:
+        """Read the links of some numbered documents, dropping those with invalid endpoints."""
+        for number, model in models:
             for index, entry in self._context.indexed(number, ("links",), model.links or ()):
                 self._resolve_link(number, index, entry)
+
+    def take(self) -> list[Link]:
+        """Remove all links and return them. The names of dropped links stay known."""
+        links, self.declared = self.declared, []
+        self.names = LinkNames(dropped_ids=self.names.dropped_ids, dropped_ends=self.names.dropped_ends)
+        return links
 
     def find_by_endpoints(self, item: str) -> list[int]:
         """Return the links that match `a--b` or `a->b`, trying every split of the name into two broker ids."""
@@ -183,19 +189,25 @@ class Links:
             address_choices=self._address_choices.get(id_, ()),
             selector=self._selectors.get(id_),
         )
-        if not self._check_unique(link_index, link, has_id=bool(entry.id), ends=ends):
-            return
+        if self._check_unique(link_index, link, has_id=bool(entry.id), ends=ends):
+            self.add(link, has_id=bool(entry.id))
+
+    def add(self, link: Link, *, has_id: bool) -> int:
+        """Add a valid link, and return its index. `has_id` means that its id is explicit."""
+        names, link_index = self.names, len(self.declared)
+        tail, head, one_way = link.tail, link.head, link.one_way
         self.declared.append(link)
         names.by_id.setdefault(link.id, link_index)
         key = (tail, head) if one_way or tail < head else (head, tail)
         by_ends = names.one_way if one_way else names.both_ways
         by_ends.setdefault(key, []).append(link_index)
         names.first.setdefault((*key, one_way), link_index)
-        if entry.id:
-            names.by_given_id.setdefault(entry.id, []).append(link_index)
+        if has_id:
+            names.by_given_id.setdefault(link.id, []).append(link_index)
             names.given.add(link_index)
         else:
             names.first_unnamed.setdefault((*key, one_way), link_index)
+        return link_index
 
     def _choice(self, link: str, entry: ChoiceEntry) -> Choice:
         configured = self._choices.get(link)

@@ -7,6 +7,7 @@ reports all unknown names. Each unknown name produces one finding, however often
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from momlint.base import resources
 from momlint.base.phrasing import phrase
@@ -45,6 +46,9 @@ from momlint.model.topology.syntaxes import has_wildcards
 from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
 from momlint.source.node_names import NO_NAMES, NodeNames
 
+if TYPE_CHECKING:
+    from momlint.model.topology.design import Design
+
 
 class Resolver:
     """Builds a `Topology` from validated documents. After `run`, `drafts` holds the findings."""
@@ -68,6 +72,7 @@ class Resolver:
         self._default_name = default_name
         self._completing = len(documents) if completing is None else completing
         self.drafts = self._context.drafts
+        self.design: Design | None = None
 
     def run(
         self,
@@ -91,8 +96,7 @@ class Resolver:
         `momlint.model.topology.load.LoweredConfiguration`.
         """
         context = self._context
-        brokers = BrokerResolver(context, names)
-        brokers.resolve(self._completing)
+        brokers = self._resolve_brokers(names, clusters)
         brokers.mark_parts(parts or {})
         brokers.mark_hosts(hosts or {})
         if not brokers.declared and not any(section in context.section_places for section in WITHOUT_BROKERS):
@@ -102,8 +106,8 @@ class Resolver:
                 brokers.report_none_declared()
             return None
         links = Links(context, brokers, choices or {}, address_choices or {}, selectors or {})
-        links.resolve()
         membership = ClusterMembership(brokers.declared, clusters)
+        self._resolve_links(brokers, links, membership)
         scenarios = Scenarios(context, brokers, links, membership)
         scenarios.resolve_groups()
         topics = TopicResolver(
@@ -157,7 +161,7 @@ class Resolver:
             topology.clusters = [with_racks(cluster, groups) for cluster in clusters]
         reject_unchecked_forms(context, topology)
         topics.check_simulation(declared_topics, relays=protocol == "relay")
-        resolve_bridged(context, brokers, topology)
+        resolve_bridged(context, brokers, topology, self._completing if self.design and context.is_design else 0)
         filters = {topic.filter for topic in topology.topics}
         may_overlap = len(filters) < len(topology.topics) or any(has_wildcards(key, topology.syntax) for key in filters)
         if protocol == "relay":
@@ -187,6 +191,36 @@ class Resolver:
         unknown.report(rows_without_colours=recovery.rows_without_colours)
         topology.incomplete = frozenset(context.incomplete)
         return topology
+
+    def _resolve_brokers(self, names: NodeNames, clusters: Sequence[Cluster]) -> BrokerResolver:
+        context = self._context
+        brokers = BrokerResolver(context, names)
+        if context.is_design:
+            from momlint.model.topology.resolution.designs import designed_clusters
+
+            brokers.clusters = designed_clusters(context, clusters, self._completing)
+        brokers.resolve(self._completing)
+        return brokers
+
+    def _resolve_links(self, brokers: BrokerResolver, links: Links, membership: ClusterMembership) -> None:
+        context = self._context
+        if self._describes_configuration():
+            from momlint.model.topology.resolution.designs import DesignResolver
+
+            self.design = DesignResolver(context, brokers, links, self._completing).resolve(membership)
+        else:
+            links.resolve(context.models)
+
+    def _describes_configuration(self) -> bool:
+        """Return whether the topology file states something that its broker configuration states too."""
+        if self._completing == len(self._context.documents):
+            return False
+        for model in (model for number, model in self._context.models if number < self._completing):
+            if model.design or model.links or (model.routing and model.routing.guard):
+                return True
+            if any(entry and (entry.guard or not entry.transit) for entry in (model.brokers or {}).values()):
+                return True
+        return False
 
 
 def _report_imported_findings(context: ResolutionContext) -> None:

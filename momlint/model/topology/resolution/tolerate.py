@@ -120,21 +120,35 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
     """Report MOM102 for ``among`` and ``sites`` in a topology whose checks cannot apply them."""
     if topology.tolerate is None:
         return
-    help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
-    if "sites" in context.section_places:
-        what, help_ = "a topology with a `sites` section", "remove the key"
-    elif topology.partial_topics:
-        what = "a topology with `deployment`"
-    elif any(len(cluster.members) > 1 for cluster in topology.clusters):
-        what = "a topology with a cluster"
-    else:
-        return
-    for key in ("among", "sites"):
-        if key in topology.tolerate.key_places:
-            message = phrase("tolerate-key-unsupported", key=key, what=what)
-            context.drafts.append(Draft("MOM102", topology.tolerate.key_places[key], message, help_))
-            context.incomplete.add(_SECTION)
-            topology.tolerate = replace(topology.tolerate, links=0, brokers=0, groups=0, alternatives=())
+    for key, selected in _selected(topology, topology.tolerate).items():
+        cluster = _first_cluster(topology, selected)
+        if "sites" in context.section_places:
+            message = phrase("tolerate-key-unsupported", key=key, what="a topology with a `sites` section")
+            help_ = "remove the key"
+        elif cluster is not None:
+            message = phrase("tolerate-key-selects-cluster", key=key, cluster=cluster)
+            help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
+        else:
+            continue
+        context.drafts.append(Draft("MOM102", topology.tolerate.key_places[key], message, help_))
+        context.incomplete.add(_SECTION)
+        topology.tolerate = replace(topology.tolerate, links=0, brokers=0, groups=0, alternatives=())
+
+
+def _selected(topology: Topology, tolerate: Tolerate) -> dict[str, set[int]]:
+    """Return the brokers that ``among`` and ``sites`` may fail, for each of these keys that is used."""
+    selected = {
+        "among": {broker for case in tolerate.cases for broker in case.brokers.among or ()},
+        "sites": {broker for group in topology.groups if group.noun == "site" for broker in group.brokers},
+    }
+    return {key: brokers for key, brokers in selected.items() if key in tolerate.key_places}
+
+
+def _first_cluster(topology: Topology, brokers: set[int]) -> str | None:
+    """Return the name of a cluster that has several members and runs one of some brokers, or None."""
+    names = {topology.brokers[broker].id for broker in brokers}
+    clusters = (cluster for cluster in topology.clusters if len(cluster.members) > 1)
+    return next((cluster.name for cluster in clusters if not names.isdisjoint(cluster.nodes)), None)
 
 
 def _with_domains(context: ResolutionContext, requirement: Tolerate | None) -> Tolerate | None:

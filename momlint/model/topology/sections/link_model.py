@@ -182,6 +182,9 @@ class BrokerEntry(Model):
     external: Flag = Field(
         False, description="If true, this is a third-party broker whose configuration is unknown and is not checked."
     )
+    assumed: Flag = Field(
+        False, description="If true, `transit` and `guard` apply although the broker's config files contradict them."
+    )
 
 
 def _one_way_or_both(schema: dict[str, Any]) -> None:
@@ -232,6 +235,7 @@ class LinkEntry(Model):
         None,
         description="Probability from 0 to 1 that the link is up. Unknown if omitted.",
     )
+    assumed: Flag = Field(False, description="If true, the link is made at run time, so no config file needs it.")
 
     connection: Id | None = Field(
         None, description="Bridged topologies: the connection that the link belongs to, for split horizon."

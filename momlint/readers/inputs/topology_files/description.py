@@ -17,13 +17,15 @@ from momlint.base.read_cache import Parsed
 from momlint.findings import Draft
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.peers import ManifestSettings, PeerKey, Resolution
+from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.load import LoadedTopology, Loader, read_documents
-from momlint.model.topology.requirements.dividing import CandidateTopology, divide
+from momlint.model.topology.requirements.dividing import CandidateTopology, divide, written_names
 from momlint.model.topology.requirements.plain_clients import with_client_items
 from momlint.model.topology.validation.validate import ValidatedDocument, changed
 from momlint.readers.inputs.joining import DeploymentPart
 from momlint.readers.inputs.model import DocumentRef, Workspace
-from momlint.readers.inputs.topology_files.facts import Facts, broker_entries, read_facts
+from momlint.readers.inputs.topology_files.designed_names import designed_names
+from momlint.readers.inputs.topology_files.facts import Facts, broker_entries, is_design, read_facts
 from momlint.readers.inputs.topology_files.manifest import settings_of
 from momlint.source.readers import read_any
 
@@ -45,6 +47,8 @@ _REQUIREMENTS = frozenset(
         "changes",
     }
 )
+#: The further keys of a design that hide no finding, because the files decide.
+_OF_DESIGNS = frozenset({"design", "links", "routing"})
 _DOCUMENTS: Parsed[list[Loader]] = Parsed()
 
 
@@ -94,8 +98,12 @@ class Description:
         self.loader = documents[document.number]
         self.workspace = workspace_of(document.file, workspace)
         self._documents = self.loader.checked
+        self._siblings = [other.checked for other in documents if other is not self.loader]
         self._facts_only = facts_only
         self._facts = Facts()
+        self._is_design = is_design(self._documents)
+        #: The names that a design gives to brokers, by id. `match_names` sets them.
+        self.names: dict[str, str] = {}
         self._conflicts: list[Draft] = []
         #: Whether the document changes the checks that run without it. `shares` sets this.
         self.may_hide_findings = False
@@ -111,6 +119,11 @@ class Description:
         sections = (item for checked in self._documents if checked.model for item in vars(checked.model).items())
         return " ".join(_strings([value for key, value in sections if key not in ("name", "deployment")]))
 
+    def match_names(self, parts: Sequence[DeploymentPart], peers: Sequence[tuple[PeerKey, Resolution]]) -> None:
+        """Find the brokers that a design matches only through ``hosts``."""
+        if self._is_design:
+            self.names = designed_names(self._documents, parts, peers)
+
     def read_facts(self, parts: Sequence[DeploymentPart], peers: Sequence[tuple[PeerKey, Resolution]]) -> Facts:
         """Return the facts in ``brokers`` about the brokers of `parts`, and keep them for `shares`."""
         self._facts = read_facts(self.loader.loaded, parts, peers)
@@ -125,8 +138,8 @@ class Description:
         if self._facts_only or not parts:
             settings = ManifestSettings(external=frozenset(self._facts.others))
             return [Share(part.joined_with(settings), None) for part in parts]
-        names = {name for part in parts for name in part.names}.union(self._facts.others)
-        linkable = {name for part in parts if not part.has_only_servers for name in part.names}
+        names = {name for part in parts for name in self._selectable(part)}.union(self._facts.others)
+        linkable = {name for part in parts if not part.has_only_servers for name in self._selectable(part)}
         scopes = linkable.union(self._facts.others), names
         expanded = self.loader.without_selectors([replace(checked, drafts=[]) for checked in self._documents], scopes)
         self._conflicts = [draft for checked in expanded for draft in checked.drafts]
@@ -141,7 +154,7 @@ class Description:
             return [self._share(parts[0], documents)]
         candidates = [
             CandidateTopology(
-                names=part.names - (part.configured.keys() & self._facts.others),
+                names=(part.names | self._selectable(part)) - (part.configured.keys() & self._facts.others),
                 routed=part.joined.routed,
                 clusters=part.joined.clusters,
                 client_hops=part.joined.client_hops,
@@ -157,8 +170,30 @@ class Description:
             brokers = [broker for number in numbers for broker in parts[number].brokers]
             part = parts[numbers[0]] if len(numbers) == 1 else replace(parts[numbers[0]], brokers=brokers)
             self.may_hide_findings |= len(numbers) > 1
-            shares.append(Share(part.joined, None) if own_documents is None else self._share(part, own_documents))
+            if own_documents is None or self._is_designed_elsewhere(part, own_documents):
+                shares.append(Share(part.joined, None))
+            else:
+                shares.append(self._share(part, own_documents))
         return shares
+
+    def _is_designed_elsewhere(self, part: DeploymentPart, documents: Sequence[ValidatedDocument]) -> bool:
+        """Return whether a design leaves a part to another document of its file, as the output of `import` does."""
+        own = self._documents[0].model
+        if own is None or not self._is_design or any(broker_entries(documents)) or written_names(documents):
+            return False
+        for sibling in filter(is_design, self._siblings):
+            has_same_deployment = sibling[0].model is not None and sibling[0].model.deployment == own.deployment
+            if has_same_deployment and any(name in part.configured for _, name, _ in broker_entries(sibling)):
+                return True
+        return False
+
+    def _selectable(self, part: DeploymentPart) -> set[str]:
+        """Return the names that selectors match in a part. In a design, these are only the designed brokers."""
+        if not self._is_design:
+            return part.names
+        designed = {name for _, name, _ in broker_entries(self._documents)}
+        names = designed.intersection((*part.names, *part.joined.parts, *servers_by_cluster(part.joined.clusters)))
+        return names.union(node for node, host in part.joined.hosts.items() if host in designed and node in part.names)
 
     def entry(self, index: int) -> LoadedTopology:
         """Return the document's own files and mistakes, as an entry without a topology."""
@@ -176,6 +211,9 @@ class Description:
             if name in self._facts.others:
                 is_external = entry is not None and entry.external and part.assumption != "external-subscribers"
                 brokers[name] = entry and changed(entry, config=None, hosts=None, version=None, external=is_external)
+            elif self._is_design:
+                brokers[name] = entry and changed(entry, config=None, hosts=None, version=None)
+                self.may_hide_findings |= entry is not None and (entry.assumed or entry.prefix is not None)
             elif entry is not None and entry.model_fields_set - _FACTS:
                 brokers[name] = changed(entry, config=None, hosts=None, version=None)
                 self.may_hide_findings = True
@@ -194,6 +232,8 @@ class Description:
         settings = settings_of(documents, others, prefixes, part.joined.client_hops)
         joined = part.joined_with(settings._replace(external=frozenset(others)))
         keys = {key for checked in documents if checked.model for key in checked.model.model_fields_set}
+        if self._is_design:
+            keys -= _OF_DESIGNS
         self.may_hide_findings |= joined.routed or not keys <= _REQUIREMENTS or _differs(joined, part.joined)
         return Share(joined, documents)
 

@@ -19,6 +19,7 @@ from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import NodeId
 from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.load import LoadedTopology, broker_key_place, version_place
 from momlint.model.topology.validation.nearest import broker_hint
 from momlint.model.topology.validation.validate import ValidatedDocument
@@ -76,6 +77,11 @@ def broker_entries(documents: Sequence[ValidatedDocument]) -> Iterator[tuple[int
                 yield number, name, entry
 
 
+def is_design(documents: Sequence[ValidatedDocument]) -> bool:
+    """Return whether a topology file has ``design: true``."""
+    return any(checked.model and checked.model.design for checked in documents)
+
+
 def declared_hosts(documents: Sequence[ValidatedDocument]) -> Hosts:
     """Return the addresses that ``hosts`` lists."""
     hosts: Hosts = {}
@@ -104,6 +110,12 @@ def read_facts(
     """Match the entries of ``brokers`` to the brokers of `parts`, by name or in a manifest by ``config``."""
     configured = _configured(loaded, parts)
     implied = {name for part in parts for name in part.names} - configured.keys()
+    is_whole = is_design(loaded.checked)
+    if is_whole:
+        implied.update(step for part in parts for step in part.joined.parts if step not in configured)
+        clusters = [cluster for part in parts for cluster in part.joined.clusters]
+        for name, servers in servers_by_cluster(clusters).items():
+            configured.setdefault(name, [node for server in servers for node in configured.get(server, ())])
     linking = {broker.id for part in parts for broker in part.brokers if not is_cluster_server(broker.kind)}
     for _, name, entry in broker_entries(loaded.checked):
         # A pipeline's target counts as external, even if the deployment has a cluster of that name.
@@ -144,7 +156,7 @@ def read_facts(
                 phrase("key-with-deployment", key="config"),
                 "remove `config`",
             )
-        elif entry is None or not entry.external:
+        elif not (is_whole or (entry and entry.external)):  # The comparison reports a missing broker of a design.
             message = phrase("broker-not-in-deployment", name=name, hint=broker_hint(name, [*configured, *implied]))
             help_ = "`momlint inspect` lists the brokers; add `external: true` to a broker that runs elsewhere"
             drafts.append(Draft("MOM104", broker_key_place(number, name), message, help_))

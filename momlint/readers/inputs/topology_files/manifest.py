@@ -170,7 +170,9 @@ def settings_of(
     routing = [
         (checked.order, checked.model.routing) for checked in documents if checked.model and checked.model.routing
     ]
-    keys = ("protocol", "syntax", "guard")
+    is_design = any(model.design for model in models)
+    # The `guard` of a design is only compared with that of the brokers.
+    keys = ("protocol", "syntax") if is_design else ("protocol", "syntax", "guard")
     subscriptions: dict[str, list[tuple[str, Syntax | None]]] = {}
     for entry in (entry for model in models for entry in model.subscriptions or ()):
         subscriptions.setdefault(entry.at, []).append((entry.filter, entry.syntax))

@@ -177,7 +177,7 @@ class ClientAttachments:
         source, target = (End(*self._node_for(end, "queue")) for end in ends)
         # The path is complete, so a message that has taken it takes no other.
         route = _route(f"{text} from {first} to {last}", at, Filter(text, "", "", at), source, target, max_hops=1)
-        route = route._replace(cuts=cuts)
+        route = route._replace(cuts=cuts, is_shortcut=len(path) > 1)
         self._linker.by_id[owner].routes.append(route.may_block() if is_restricted else route)
         for id_, key in (hop.source for hop in path[1:] if hop.source.broker):
             relay = self._linker.by_id[id_]

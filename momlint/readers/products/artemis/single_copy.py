@@ -107,7 +107,7 @@ def _add(brokers: ArtemisBrokers, first: SingleCopyHop, last: SingleCopyHop, car
     if first is not last:
         near, far = (sender, receiver) if route.outward else (receiver, sender)
         route = route._replace(id=f"{route.id} path {number} from {brokers.name(sender)}", local=End(near))
-        route = route._replace(cuts=(((broker.id, written.at),),))
+        route = route._replace(cuts=(((broker.id, written.at),),), is_shortcut=True)
         if far != brokers.remote(broker, written):
             route = route._replace(remote=End(far))
     broker.routes.append(carries.restrict(route, route.at))

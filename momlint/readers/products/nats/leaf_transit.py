@@ -112,6 +112,7 @@ def _direct_link(meshes: Meshes, path: _Path) -> MeshLink | None:
         filters=filters,
         certain=None if all(link.route.certain is None for link in path) else (),
         cuts=tuple(cuts),
+        is_shortcut=True,
         choice=_choice(meshes, path),
     )
     return MeshLink(declaring.owner, route, last.kind)

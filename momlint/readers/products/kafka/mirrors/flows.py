@@ -335,7 +335,7 @@ class FlowReader(ABC):
     def filters(self, flow: str, add: str, place: At) -> list[Filter]:
         """Return a flow's filters, with the exclusions first."""
         internal = self.internal_topics(flow)
-        filters = [Filter(pattern, "", "", place, denied=True) for pattern in internal]
+        filters = [Filter(pattern, "", "", place, denied=True, is_built_in=True) for pattern in internal]
         custom = self.value(flow, "topic.filter.class")
         if custom is not None and not custom.text.strip().endswith(".DefaultTopicFilter"):
             message = phrase("unknown-filter-class")
@@ -361,7 +361,8 @@ class FlowReader(ABC):
         else:
             denied += guessed
             included = [topic for topic in included if not any(covers(glob, topic.text) for glob, _ in guessed)]
-        filters += [Filter(pattern, "", "", at, denied=True) for pattern, at in _distinct(denied)]
+        for pattern, at in _distinct(denied):
+            filters.append(Filter(pattern, "", "", at, denied=True, is_built_in=pattern in _EXCLUDED))
         # `fix` must not edit a global list for one flow, so such filters are located at the flow.
         is_own = self.has_own_topics(flow)
         return filters + [Filter(pattern, "", add, at if is_own else place) for pattern, at in _distinct(included)]

@@ -147,7 +147,7 @@ def _with_required_heartbeats(flow: MirrorFlow, required_topics: Sequence[str]) 
     names = [topic for topic in required_topics if topic.rpartition(separator)[2] == "heartbeats"]
     if not names:
         return route
-    heartbeats = (Filter(name, "", add, route.at) for name in names)
+    heartbeats = (Filter(name, "", add, route.at, is_built_in=True) for name in names)
     return route._replace(filters=(*heartbeats, *(entry for entry in route.filters if entry.pattern not in names)))
 
 
@@ -169,7 +169,8 @@ def _add_heartbeats(flows: Sequence[_LinkedFlow]) -> None:
             if flow.heartbeats and not (flow.separator and _has_every_topic(flow)):
                 add, separator = flow.heartbeats
                 heartbeat_filters = [
-                    Filter(name, "", add, route.at) for name in ("heartbeats", f"*{separator}heartbeats")
+                    Filter(name, "", add, route.at, is_built_in=True)
+                    for name in ("heartbeats", f"*{separator}heartbeats")
                 ]
                 others = [
                     entry
@@ -199,7 +200,7 @@ def _returning_topics(flow: MirrorFlow, separator: str | None, rest: str) -> Ite
     if separator is None or separator in flow.target:
         return  # No part of a topic name can equal this alias.
     for start in ("", f"*{separator}"):
-        yield Filter(f"{start}{flow.target}{separator}{rest}", "", "", flow.route.at, denied=True)
+        yield Filter(f"{start}{flow.target}{separator}{rest}", "", "", flow.route.at, denied=True, is_built_in=True)
 
 
 def _merge_repeats(flows: Sequence[_LinkedFlow]) -> bool:

@@ -1,0 +1,4 @@
+"""Compares the brokers and links of a topology file with those of its broker configuration (MOM855 and MOM856).
+
+Start with `checking`. `momlint.model.topology.design` defines the terms.
+"""

@@ -1,0 +1,236 @@
+"""Separates what a topology file states from what the broker configuration has, and decides which links count.
+
+The deployed links always count. A written link gives them its id, latency and availability. It counts itself only for
+what it adds to them, and in a design only if no file can show it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from momlint.findings import Place
+from momlint.model.topology.design import Design, Ends, WrittenBroker, directions, servers_by_cluster
+from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.resolution.added_links import added_by
+from momlint.model.topology.resolution.bridged import with_valid_filters
+from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolution.links import Links
+from momlint.model.topology.resolved import Link
+from momlint.model.topology.syntaxes import Syntax
+
+if TYPE_CHECKING:
+    from momlint.model.facts.stores import Cluster
+    from momlint.model.topology.model import BrokerEntry, LinkEntry
+
+
+def designed_clusters(
+    context: ResolutionContext, clusters: Sequence[Cluster], written: int
+) -> dict[str, Sequence[str]]:
+    """Return the servers of each cluster that the first `written` documents declare as one broker."""
+    designed = {name for number, model in context.models if number < written for name in model.brokers or ()}
+    deployed = {name for number, model in context.models if number >= written for name in model.brokers or ()}
+    names = designed - deployed
+    return {name: servers for name, servers in servers_by_cluster(clusters).items() if name in names}
+
+
+class DesignResolver:
+    """Builds the `Design` of a topology whose first `written` documents are those of its topology file."""
+
+    def __init__(self, context: ResolutionContext, brokers: BrokerResolver, links: Links, written: int) -> None:
+        self._context = context
+        self._brokers = brokers
+        self._links = links
+        self._written = [(number, model) for number, model in context.models if number < written]
+        self._configured = [(number, model) for number, model in context.models if number >= written]
+        self._design = Design(context.is_design)
+        self._syntax: Syntax = "mqtt"
+        for number, model in reversed(context.models):
+            if model.routing is not None and "routing.syntax" in context.documents[number].order:
+                self._syntax = model.routing.syntax
+        self._entries: dict[Place, LinkEntry] = {}
+        for number, model in self._written:
+            for index, entry in context.indexed(number, ("links",), model.links or ()):
+                self._entries[Place(number, ("links", index))] = entry
+
+    def resolve(self, membership: ClusterMembership) -> Design:
+        """Resolve the links of the topology, and return the design."""
+        design = self._design
+        self._read_brokers()
+        self._read_guard()
+        written = self._read_links()
+        self._links.resolve(self._configured)
+        design.units = self._units(membership, written)
+        for link in self._links.declared:
+            for direction in directions(link):
+                design.deployed.setdefault(design.ends_of(direction), []).append(direction)
+        if written:
+            self._combine(written)
+        return design
+
+    def _read_brokers(self) -> None:
+        design, brokers = self._design, self._brokers
+        configured: dict[int, BrokerEntry] = {}
+        for _, model in self._configured:
+            for name, entry in (model.brokers or {}).items():
+                if entry is not None and not entry.external:
+                    configured[brokers.index[name]] = entry
+        read = set(configured)
+        for number, model in self._written:
+            for name, entry in (model.brokers or {}).items():
+                for broker in brokers.named(name):
+                    if name in brokers.index or broker not in design.brokers:
+                        design.brokers[broker] = WrittenBroker(name, Place(number, ("brokers", name)), entry)
+                    if entry is not None and entry.config:
+                        read.add(broker)
+        design.read = frozenset(read)
+        if design.is_whole:
+            self._let_files_decide(configured)
+
+    def _let_files_decide(self, configured: Mapping[int, BrokerEntry]) -> None:
+        """Give each read broker the ``transit`` and ``guard`` of its files, unless its own are assumed."""
+        declared = self._brokers.declared
+        for broker, (_, _, entry) in self._design.brokers.items():
+            if broker not in self._design.read or entry is None or entry.assumed:
+                continue
+            if entry.guard is not None or not entry.transit:
+                own = configured.get(broker)
+                guard = None if own is None else guard_of(own.guard)
+                declared[broker] = replace(declared[broker], transit=own is None or own.transit, guard=guard)
+
+    def _read_guard(self) -> None:
+        for number, model in reversed(self._written):
+            if model.routing is not None and (guard := guard_of(model.routing.guard)) is not None:
+                self._design.guard = guard, Place(number, ("routing", "guard"))
+
+    def _read_links(self) -> list[Link]:
+        """Return the valid written links, and leave the resolver of links empty."""
+        context, design = self._context, self._design
+        self._links.resolve(self._written)
+        mistakes = len(context.drafts)
+        written = [with_valid_filters(context, self._syntax, link) for link in self._links.take()]
+        documents = (context.documents[number] for number, _ in self._written)
+        has_lost_entries = any({"links", "brokers"} & (checked.incomplete | checked.lost) for checked in documents)
+        has_mistakes = len(written) < len(self._entries) or mistakes < len(context.drafts) or self._brokers.unknown
+        design.is_valid = not (has_lost_entries or has_mistakes or "brokers" in context.lost)
+        design.with_cost = {place for place, entry in self._entries.items() if "cost" in entry.model_fields_set}
+        return written
+
+    def _units(self, membership: ClusterMembership, written: Sequence[Link]) -> list[int]:
+        """Return the unit of each broker. An internal step is a unit of its own if a written link names it."""
+        named = {end for link in written for end in (link.tail, link.head)}
+        units = []
+        for number, broker in enumerate(self._brokers.declared):
+            owner = number if broker.part_of is None or number in named else broker.part_of
+            owner = membership.active.get(owner, owner)
+            units.append(min((owner, *membership.namesakes.get(owner, ()))))
+        return units
+
+    def _combine(self, written: Sequence[Link]) -> None:
+        """Put the added links before the deployed ones, and let scenarios use the names of all written links."""
+        by_ends: dict[Ends, list[Link]] = defaultdict(list)
+        for link in written:
+            for direction in directions(link):
+                by_ends[self._design.ends_of(direction)].append(direction)
+        deployed = {link.id: link for link in self._links.take()}
+        added: dict[Place, list[Link]] = defaultdict(list)
+        counterparts: dict[Place, list[str]] = defaultdict(list)
+        for ends, parallel in by_ends.items():
+            for link in parallel:
+                addition = self._addition(link, parallel)
+                if addition is not None:
+                    added[link.place].append(addition)
+                if addition == link:
+                    continue
+                for other in _counterparts(link, parallel, self._design.deployed.get(ends, ())):
+                    counterparts[link.place].append(other.id)
+                    deployed[other.id] = _with_measures(deployed[other.id], other, link)
+        indices = {link.place: self._add(link, added[link.place], deployed) for link in written}
+        index_of = {id_: self._links.add(link, has_id=True) for id_, link in deployed.items()}
+        for link in written:
+            if counterparts[link.place] or len(indices[link.place]) != 1:
+                self._name(link, sorted({*indices[link.place], *(index_of[id_] for id_ in counterparts[link.place])}))
+
+    def _addition(self, link: Link, parallel: Sequence[Link]) -> Link | None:
+        """Record one direction of a written link in the design, and return what it adds to the topology."""
+        design = self._design
+        ends = design.ends_of(link)
+        is_assumed = self._entries[link.place].assumed
+        if design.is_whole:
+            if ends in design.deployed:
+                # The deployed links need a designed one to be compared with.
+                adds_path = is_assumed and not all(self._entries[other.place].assumed for other in parallel)
+            else:
+                adds_path = is_assumed or design.is_external(link.tail) or design.is_external(link.head)
+            if not adds_path:
+                design.designed.setdefault(ends, []).append(link)
+            if not (adds_path or is_assumed):
+                return None
+        addition = added_by(link, design, self._syntax)
+        if addition is None:
+            return None
+        if is_assumed or not design.read.issuperset((link.tail, link.head)):
+            design.assumed.append(link)
+        else:
+            design.unconfirmed.append(link)
+        return addition
+
+    def _add(self, written: Link, additions: Sequence[Link], deployed: Mapping[str, Link]) -> list[int]:
+        """Add what remains of a written link to the topology, and return the indices."""
+        if not additions:
+            return []
+        if additions == [*directions(written)]:
+            additions = [written]
+        elif len(additions) > 1:
+            additions = [replace(link, connection=link.connection or link.id) for link in additions]
+        if written.id in deployed:  # The facts of the configuration are stored by id.
+            additions = [replace(link, id=f"{link.id} (written)") for link in additions]
+        return [self._links.add(link, has_id=bool(self._entries[written.place].id)) for link in additions]
+
+    def _name(self, written: Link, indices: list[int]) -> None:
+        """Make the names of a written link refer to the links with these indices."""
+        entry, names = self._entries[written.place], self._links.names
+        if not indices:  # The comparison reports the missing link.
+            names.dropped_ids.add(written.id)
+            names.dropped_ends.add(frozenset(entry.between or (entry.source, entry.target)))
+            return
+        names.by_given_id[written.id] = indices
+        if entry.between and not entry.id:
+            names.by_given_id["--".join(reversed(entry.between))] = indices
+
+
+def _counterparts(written: Link, parallel: Sequence[Link], deployed: Sequence[Link]) -> Sequence[Link]:
+    """Return the `deployed` links that one of the `parallel` written links stands for. If in doubt, return all."""
+    if len(parallel) == 1:
+        return deployed
+    if namesakes := [link for link in deployed if link.id == written.id]:
+        return namesakes
+    if len(parallel) == len(deployed):
+        counterpart = sorted(deployed, key=_outline)[sorted(parallel, key=_outline).index(written)]
+        if _outline(counterpart) == _outline(written):
+            return [counterpart]
+    return deployed
+
+
+def _outline(link: Link) -> tuple[float, list[str]]:
+    return link.cost, sorted(entry.filter for entry in link.filters or ())
+
+
+def _with_measures(deployed: Link, direction: Link, written: Link) -> Link:
+    """Give one `direction` of a deployed link the written latency and availability. Of several, the worst counts."""
+    if written.availability is not None:
+        known = 1.0 if deployed.availability is None else deployed.availability
+        deployed = replace(deployed, availability=min(written.availability, known))
+    if not (written.has_latency or written.latency_ms):
+        return deployed
+    forth, back = deployed.latency_ms, deployed.latency_ms_back or 0.0
+    if direction.tail == deployed.tail:
+        forth = max(forth, written.latency_ms)
+    else:
+        back = max(back, written.latency_ms)
+    return replace(
+        deployed, latency_ms=forth, latency_ms_back=None if deployed.one_way else back, has_latency=written.has_latency
+    )

@@ -1,0 +1,46 @@
+code: MOM855
+id: differs-from-design
+title: The deployment differs from its design
+severity: error
+since: "0.6.0"
+verdict:
+  fault: difference from the design
+  faults: differences from the design
+  refutes: [design-conformance]
+why: >-
+  With `design: true`, the `brokers` and `links` of a topology file are the whole network. The brokers' configuration
+  lacks one of them, has a further one, or gives one other topics, standbys or settings. The finding names the
+  requirements that the difference breaks.
+remedy: >-
+  Correct the configuration, or the design if the deployment is right. Mark a link that is made at run time with
+  `assumed: true`, and a broker that runs elsewhere with `external: true`.
+mend: >-
+  No automatic fix: the files do not show which side is intended.
+bad: |
+  ==> mill.conf <==
+  listener 1883
+  allow_anonymous true
+  connection up
+  address office:1883
+  topic flour/# out 1
+
+  ==> office.conf <==
+  listener 1883
+  allow_anonymous true
+
+  ==> topology.yaml <==
+  momlint: 1
+  deployment: .
+  design: true
+  brokers: [mill, office]
+  links:
+    - {from: mill, to: office, topics: [{filter: "flour/#"}]}
+    - {from: office, to: mill, topics: [{filter: "orders/#"}]}
+good: |
+  ==> mill.conf <==
+  listener 1883
+  allow_anonymous true
+  connection up
+  address office:1883
+  topic flour/# out 1
+  topic orders/# in 1
