@@ -15,8 +15,8 @@ import re
 import select
 import subprocess
 import tempfile
-from collections.abc import Iterable, Iterator
-from contextlib import ExitStack
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from tests.brokers.edits.artemis_deployments import BASES, BROKERS, TOPIC
@@ -25,7 +25,9 @@ from tests.brokers.edits.records import Delivery, Deployment, Observation
 from tests.brokers.java import JavaProgram
 from tests.support.timing import HANG_SECONDS
 
-_ADDRESSES = {name: f"127.0.1.{number}" for number, name in enumerate(BROKERS, 1)}
+#: The host names that resolve. A chain needs a third broker.
+HOSTS = (*BROKERS, "far")
+_ADDRESSES = {name: f"127.0.1.{number}" for number, name in enumerate(HOSTS, 1)}
 #: A message is lost if it has not arrived after the brokers were idle for this long.
 _IDLE_MILLISECONDS = 1000
 #: Matches a warning or an error, except those that every deployment causes.
@@ -60,10 +62,16 @@ def deployment(seed: int) -> Deployment:
 
 def observe(deployments: Iterable[Deployment], patience: float = 1.0) -> Iterator[Observation]:
     """Run the brokers of each deployment, and yield what arrives."""
-    with ExitStack() as cleanup:
-        driver = _Driver(cleanup)
+    with running() as driver:
         for edited in deployments:
             yield driver.observe(edited, patience)
+
+
+@contextmanager
+def running() -> Iterator[_Driver]:
+    """Run the JVM for the duration of the block."""
+    with ExitStack() as cleanup:
+        yield _Driver(cleanup)
 
 
 class _Driver:
@@ -108,6 +116,15 @@ class _Driver:
             TOPIC, base.publisher, base.subscriber, answer == "arrived", is_locked_out=answer == "locked out"
         )
         return Observation((delivery,), started, tuple(failed), tuple(lines)[:10])
+
+    def delivered(self, files: Mapping[str, str], routes: Mapping[str, tuple[str, str]]) -> set[str]:
+        """Start some brokers, and return the addresses that lead from their publisher to their only subscriber."""
+        for name, text in files.items():
+            assert self._start(name, text), self._log.read()
+        wait = str(3 * _IDLE_MILLISECONDS)
+        arrived = {address for address, ends in routes.items() if self._ask("probe", *ends, address, wait) == "arrived"}
+        self._ask("stop")
+        return arrived
 
     def _start(self, name: str, text: str) -> bool:
         file = Path(tempfile.mkdtemp(dir=self._folder)) / "broker.xml"
