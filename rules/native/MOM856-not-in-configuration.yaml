@@ -39,6 +39,8 @@ bad: |
   deployment: .
   links:
     - {from: office, to: mill, topics: [{filter: "orders/#"}]}
+  topics:
+    "orders/#": {publishers: [office], subscribers: [mill]}
 good: |
   ==> mill.conf <==
   listener 1883
