@@ -92,6 +92,10 @@ class Place(NamedTuple):
         """Return the top-level key that contains this location, or an empty string."""
         return str(self.path[0]) if self.path else ""
 
+    def below(self, key: str) -> Place:
+        """Return the location of the entry with a key in this mapping."""
+        return Place(self.document, (*self.path, key))
+
     def first_of(self, key: str) -> Place:
         """Return the location of the first item in one of this entry's lists."""
         return Place(self.document, (*self.path, key, 0))

@@ -239,8 +239,7 @@ class LinkComparison:
 
     def _other_setting(self, ends: Ends, designed: Link, mismatch: Mismatch) -> Difference:
         key, clause, place, advice, code = mismatch
-        stated = designed.place._replace(path=(*designed.place.path, key))
-        related = [RelatedDraft(stated, "designed here")]
+        related = [RelatedDraft(designed.place.below(key), "designed here")]
         draft = self._draft(ends, clause, place, advice or _CORRECT_EITHER, related, code=code)
         sources = frozenset(ends), self._sides.source(place), self._sides.source(designed.place)
         keys: list[Hashable] = [(key, reason_of(clause), source) for source in sources]

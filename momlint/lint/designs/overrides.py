@@ -61,12 +61,12 @@ class BrokerSettings:
             if (entry and entry.assumed) or owner.family.is_proxy:
                 continue
             if written and entry and "transit" in entry.model_fields_set:
-                yield from self._transit(broker, entry.transit, _below(written.place, "transit"))
+                yield from self._transit(broker, entry.transit, written.place.below("transit"))
             if self._sides.joined.routed:
                 continue
             for key in _GUARD_DEFAULTS:
                 if written and entry and entry.guard and getattr(entry.guard, key) is not None:
-                    yield from self._guard(broker, key, getattr(entry.guard, key), _below(written.place, "guard"))
+                    yield from self._guard(broker, key, getattr(entry.guard, key), written.place.below("guard"))
                 elif self._design.guard and getattr(self._design.guard[0], key) is not None:
                     yield from self._guard(broker, key, getattr(self._design.guard[0], key), self._design.guard[1])
 
@@ -159,7 +159,3 @@ def _is_prevented(arriving: Link, leaving: Link, guard: Mapping[str, object]) ->
     if leaving.head == arriving.tail and guard["visited"] != "none":
         return True
     return leaving.max_hops == 1 and leaving.counter == arriving.counter
-
-
-def _below(place: Place, key: str) -> Place:
-    return place._replace(path=(*place.path, key))

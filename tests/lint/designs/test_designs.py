@@ -135,6 +135,12 @@ def test_routers_get_the_designed_latencies(cost, budget, expected):
     )
 
 
+def test_a_missing_link_between_routers_is_one_error():
+    topology = f"{DESIGN}{REQUIRED}brokers: [a, b, c]\nlinks: [[a, b], [b, c]]\n"
+    report = checked(topology, {"a.conf": router("a", "b"), "b.conf": router("b"), "c.conf": router("c")})
+    assert messages(report) == ["the link from `b` to `c` is not deployed"]
+
+
 def test_a_design_omits_the_topics_that_mirrormaker_handles_by_itself():
     mirror = "clusters = a, b\na.bootstrap.servers = a:9092\nb.bootstrap.servers = b:9092\n"
     mirror += "a->b.enabled = true\na->b.topics = orders.*\n"

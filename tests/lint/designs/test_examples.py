@@ -18,6 +18,7 @@ NAMES = (
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize("name", NAMES.split())
 def test_an_example_matches_its_imported_topology(name, repository):
     shutil.copytree(EXAMPLES / name, "deploy", ignore=shutil.ignore_patterns("topology.yaml"))

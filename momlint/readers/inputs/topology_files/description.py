@@ -234,7 +234,9 @@ class Description:
         keys = {key for checked in documents if checked.model for key in checked.model.model_fields_set}
         if self._is_design:
             keys -= _OF_DESIGNS
-        self.may_hide_findings |= joined.routed or not keys <= _REQUIREMENTS or _differs(joined, part.joined)
+        elif joined.routed:
+            self.may_hide_findings = True
+        self.may_hide_findings |= not keys <= _REQUIREMENTS or _differs(joined, part.joined)
         return Share(joined, documents)
 
 

@@ -62,7 +62,7 @@ def test_a_link_of_the_topology_file_is_assumed_beside_the_configured_ones():
         'links:\n  - {from: hub, to: archive}\ntopics:\n  "t/#": {publishers: [edge], subscribers: [archive]}\n'
     )
     write({"hub.conf": OPEN, "edge.conf": OPEN + bridge("hub:1883"), "topology.yaml": manifest})
-    assert dict(check("topology.yaml").verdict.assumptions) == {"start": 2, "connect": 2, "login": 1}
+    assert dict(check("topology.yaml").verdict.assumptions) == {"start": 2, "connect": 2, "login": 1, "written-only": 0}
 
 
 def test_a_standby_address_counts_only_with_failures():

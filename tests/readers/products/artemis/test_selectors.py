@@ -57,7 +57,7 @@ def test_a_filter_that_may_prevent_a_fault_is_incomplete(a, b):
     assert verdict(report(a=a.replace(FILTER, ""), b=b)).startswith(("Failed", "Not proved: 1 duplicate"))
 
 
-@pytest.mark.parametrize("declared", [sent("x", "b"), "links: [{from: b, to: a}]"])
+@pytest.mark.parametrize("declared", [sent("x", "b"), "links: [{from: b, to: a, assumed: true}]"])
 def test_a_filter_matters_to_a_manifest(declared):
     assert faults(declared, a=bridge("b", "x", more=FILTER), b="") == ["MOM816"]
 
