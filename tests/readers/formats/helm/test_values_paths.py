@@ -6,6 +6,7 @@ from itertools import product
 import pytest
 
 from momlint.readers.formats.helm.combinations import covering_combinations
+from momlint.readers.formats.helm.rendering import ChartRenderer
 from tests.comparison.regressions.deployments import check_edit
 from tests.readers.formats.helm.charts import ERROR, METADATA, RIGHT, WRONG, chart, checked, faults, with_helm
 from tests.support.repositories import verdict
@@ -67,3 +68,28 @@ def test_malformed_values_are_cited_at_their_line(file):
     files["post/charts/db/Chart.yaml"] = METADATA.replace("post", "db")
     report = check_edit(files, {file: f"{RIGHT}a:\n\tb: 1\n"}, render=True)
     assert [(found.file, found.span.start.line) for found in report.findings if found.code == "MOM813"] == [(file, 3)]
+
+
+@with_helm
+def test_the_environments_of_a_helmfile_do_not_multiply_its_profiles(monkeypatch):
+    rendered, render = set(), ChartRenderer.render
+
+    def recorded(renderer, release):
+        rendered.add(frozenset(release.texts))
+        return render(renderer, release)
+
+    monkeypatch.setattr(ChartRenderer, "render", recorded)
+    values = {f"{folder}/{name}.yaml": RIGHT for folder, name in product(("envs", "sizes"), "abc")}
+    helmfile = """environments: {a: {}, b: {}, c: {}}
+---
+releases:
+  - name: post
+    chart: ./post
+    values:
+      - envs/{{ .Environment.Name }}.yaml
+      - sizes/{{ .Values.size }}.yaml
+"""
+    report = checked(chart(RIGHT) | values | {"helmfile.yaml": helmfile})
+    assert len(rendered) < len(values)
+    assert set().union(*rendered) >= values.keys()
+    assert "values-combinations" in report.proof.assumed

@@ -36,7 +36,7 @@ class ReleaseCatalogue:
         used_files: dict[tuple[str, int, str], set[str]] = {}
         for unread in found:
             used = used_files.setdefault((unread.file, unread.chart.start, unread.chart.value), set())
-            releases += without_repeated_files(with_files(unread, self.repository), used)
+            releases += without_repeated_files([*with_files(unread, self.repository)], used)
         return [
             replace(release, environment=release.environment or environment_of(release.words)) for release in releases
         ]
@@ -60,6 +60,9 @@ class ReleaseCatalogue:
                 *(f"{folder_of(file)}/" for release in stated for file in release.texts),
             )
             files = [file for file in files if file.startswith(near) or chart.name.value in file]
+        if any(release.omits_combinations for release in stated):
+            # One release may stand for all that render alike, so each carries the assumption.
+            stated = [replace(release, omits_combinations=True) for release in stated]
         has_real = any(
             not release.chart.unset and (release.values or release.settings or not release.gaps)
             for release in stated
