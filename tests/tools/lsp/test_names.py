@@ -84,7 +84,7 @@ def check_looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> No
         models = {id(document.model) for document in loaded.checked}
         for name, place, resolver in found:
             if {id(document.model) for document in resolver._context.documents} == models:
-                at, span, _ = loaded.locate(place)
+                at, span, _ = loaded.locate_entry(place)
                 assert (name, at, span) in known or (is_expanded and is_selected(name, at, span, known)), (name, place)
 
 
