@@ -70,6 +70,8 @@ def consequences_of(
 def _lines_of_extra_links(mistakes: Mapping[str, Sequence[Difference]], sides: Sides) -> dict[tuple[str, int], str]:
     design, lines = sides.design, {}
     for mistake, differences in mistakes.items():
+        for difference in differences:
+            lines.update(dict.fromkeys(difference.fault_lines, mistake))
         for ends in (ends for difference in differences for ends in difference.ends):
             if ends not in design.designed and ends[::-1] not in design.designed:
                 lines.update(dict.fromkeys(sides.lines_of(ends), mistake))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Iterable
+from collections.abc import Collection, Hashable, Iterable
 from dataclasses import replace
 from functools import cached_property
 from itertools import product
@@ -43,6 +43,16 @@ class Difference(NamedTuple):
     ends: tuple[Ends, ...] = ()
     #: The broker that would have to change.
     broker: int | None = None
+    #: The lines of the faults that a reader has reported about it.
+    fault_lines: Collection[tuple[str, int]] = ()
+
+
+class OmittedLink(NamedTuple):
+    """A link that a reader has reported and omitted, such as one that closes a cycle."""
+
+    address: Place
+    #: The ends that it may have, because a broker can have several units. The first starts at its own broker.
+    ends: tuple[Ends, ...]
 
 
 class Sides:
@@ -162,24 +172,25 @@ class Sides:
         return refused
 
     @cached_property
-    def omitted(self) -> set[Ends]:
-        """Return the ends of the links that a reader has reported and omitted, such as one that closes a cycle."""
+    def omitted(self) -> list[OmittedLink]:
+        """Return the configured links that the topology lacks."""
         units, peers = self.design.units, self.joined.network.peers
         units_of: dict[str, set[int]] = {}
         for broker, (owner, _) in self.nodes.items():
             units_of.setdefault(owner.id, set()).add(units[broker])
-        omitted: set[Ends] = set()
+        omitted = []
         for owner in peers.brokers.values():
             own = units_of.get(owner.id, set())
             if self.refused.keys().isdisjoint(own):
                 continue
             used = {address for link in self.joined.network.links[owner.id] for address in link.route.addresses()}
-            for address in {*owner.addresses()} - used:
+            for address in (address for address in owner.addresses() if address not in used):
                 target = peers.target(owner, address)
                 others = units_of.get(target.id, set()) - own if target else set()
-                pairs = {*product(own, others), *product(others, own)}
-                if self.design.deployed.keys().isdisjoint(pairs):
-                    omitted |= pairs
+                pairs = (*sorted(product(own, others)), *sorted(product(others, own)))
+                if pairs and self.design.deployed.keys().isdisjoint(pairs):
+                    place = self.topology.place.at_setting((owner.file_of(address.at), address.at.span))
+                    omitted.append(OmittedLink(place, pairs))
         return omitted
 
     def lines_of(self, ends: Ends) -> set[tuple[str, int]]:

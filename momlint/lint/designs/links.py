@@ -18,6 +18,7 @@ from momlint.lint.designs.settings import Check, LinkSettings, Mismatch
 from momlint.model.topology.design import Ends, filters_of
 from momlint.model.topology.resolved import Link, LinkFilter
 
+_REMOVE_LINK = "remove the link, or add it to `links`"
 _CORRECT_EITHER = "correct the broker's configuration, or the design if the deployment is right"
 
 
@@ -52,6 +53,18 @@ class LinkComparison:
             except TooLarge:
                 yield self._not_compared(ends, phrase("design-filters-too-large"), "simplify the filters")
         yield from self._unpaired(missing, extra)
+        yield from self._omitted_extras()
+
+    def _omitted_extras(self) -> Iterator[Difference]:
+        """Yield the extra links that never stay up. The reader's own finding may be only a warning."""
+        sides = self._sides
+        for address, candidates in sides.omitted:
+            ends = candidates[0]
+            if self._design.designed.keys().isdisjoint(candidates) and not sides.is_internal(ends):
+                draft = self._draft(ends, phrase("design-extra-link"), address, _REMOVE_LINK, (), "not in the design")
+                keys: list[Hashable] = [("extra", frozenset(ends)), ("extra", sides.source(address))]
+                difference = self._difference(draft, keys, ends)
+                yield difference._replace(ends=(), fault_lines=sides.refused.get(ends[0], ()))
 
     def _is_missing(self, ends: Ends) -> bool:
         if self._sides.may_have_more or self._sides.has_unknown_topics(ends):
@@ -82,8 +95,9 @@ class LinkComparison:
         design = self._design
         refused = self._sides.refused
         # A reader has reported why these links do not work. An extra link can be the reason, if it closes a cycle.
-        displaced = [ends for ends in missing if ends in self._sides.omitted]
-        missing = [ends for ends in missing if ends not in self._sides.omitted]
+        omitted = {ends for link in self._sides.omitted for ends in link.ends}
+        displaced = [ends for ends in missing if ends in omitted]
+        missing = [ends for ends in missing if ends not in omitted]
         candidates: dict[Hashable, list[Ends]] = defaultdict(list)
         for ends in missing:
             for side in (0, 1):
@@ -130,7 +144,7 @@ class LinkComparison:
         place = deployed[0].place
         if ends[::-1] in self._design.designed and deployed[0].filters:
             place = deployed[0].filters[-1].place  # The connection is designed, but not this direction.
-        help_ = "remove the link, or add it to `links`"
+        help_ = _REMOVE_LINK
         if any(end not in self._design.read and end not in self._design.brokers for end in ends):
             help_ += "; give an external broker its address under `hosts`"
         draft = self._draft(ends, phrase("design-extra-link"), place, help_, (), "not in the design")
@@ -264,8 +278,8 @@ class LinkComparison:
         label: str = "deployed here",
         code: str = DIFFERS,
     ) -> Draft:
-        link = (self._design.designed.get(ends) or self._design.deployed[ends])[0]
-        tail, head = self._sides.name(link.tail), self._sides.name(link.head)
+        links = self._design.designed.get(ends) or self._design.deployed.get(ends)
+        tail, head = map(self._sides.name, (links[0].tail, links[0].head) if links else ends)
         if code == DIFFERS:
             message = phrase("design-link-differs", tail=tail, head=head, how=clause)
         else:

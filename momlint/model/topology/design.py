@@ -97,8 +97,8 @@ def servers_by_cluster(clusters: Iterable[Cluster]) -> Mapping[str, Sequence[str
     taken: set[str] = set()
     for cluster in clusters:
         taken.update(cluster.nodes)
-        for member in cluster.members:
-            for node in cluster.nodes if member.broker else ():
+        for member in (member for member in cluster.members if member.broker):
+            for node in cluster.nodes:
                 if node == member.broker or node.startswith(f"{member.broker}/"):
                     servers.setdefault(cluster.name + node.removeprefix(member.broker), []).append(node)
     return {name: nodes for name, nodes in servers.items() if name not in taken}

@@ -187,6 +187,14 @@ def test_a_design_names_a_cluster_or_its_servers(brokers, end):
     assert_proved(checked(f"{DESIGN}brokers: [e, f, {brokers}]\nlinks: [[e, {end}], [f, {end}]]\n", NATS))
 
 
+@pytest.mark.parametrize(("leaf", "peer"), [("e", "f"), ("f", "e")])
+def test_an_extra_leaf_connection_is_an_error_although_it_never_stays_up(leaf, peer):
+    files = {name: text.replace("{remotes", "{port: 7422, remotes") for name, text in NATS.items()}
+    files[f"{leaf}.conf"] = files[f"{leaf}.conf"].replace("}]", f'}},\n{{url: "nats://{peer}:7422"}}]')
+    report = checked(f"{DESIGN}brokers: [e, f, hub]\nlinks: [[e, hub], [f, hub]]\n", files)
+    assert messages(report) == [f"the link from `{leaf}` to `{peer}` is not in the design"]
+
+
 @pytest.mark.parametrize(
     ("tolerate", "expected"),
     [

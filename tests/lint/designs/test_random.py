@@ -25,8 +25,7 @@ def test_each_difference_fails_and_most_have_one_finding(kind, tmp_path):
         write({"topology.yaml": design, **files_of(estate)}, tmp_path / str(seed))
         report = check(tmp_path / str(seed))
         codes = [finding.code for finding in report.findings]
-        is_refused = kind in ("nats", "cluster") and mistake == "extra link" and "MOM802" in codes  # It closes a cycle.
-        assert "MOM855" in codes or is_refused, (seed, mistake, [finding.message for finding in report.findings])
+        assert "MOM855" in codes, (seed, mistake, [finding.message for finding in report.findings])
         assert "MOM902" not in codes
         assert report.verdict.status == "failed"
         if len(codes) > 1:
