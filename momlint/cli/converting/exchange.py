@@ -10,6 +10,7 @@ import io
 import json
 import math
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
@@ -17,6 +18,7 @@ from xml.parsers import expat
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.errors import UsageError
+from momlint.cli.converting.plain_graphml import plain_graphml
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -76,8 +78,16 @@ def _from_graphml(data: bytes) -> nx.Graph[Any]:
     _check_xml(data)
     try:
         # Pass bytes, so that the document's encoding declaration applies.
-        graph: nx.Graph[Any] = nx.read_graphml(io.BytesIO(data))
-    except (nx.NetworkXException, SyntaxError, LookupError, ValueError, TypeError, AttributeError) as error:
+        graph: nx.Graph[Any] = nx.read_graphml(io.BytesIO(plain_graphml(data)))
+    except (
+        nx.NetworkXException,
+        SyntaxError,
+        LookupError,
+        ValueError,
+        TypeError,
+        AttributeError,
+        RecursionError,
+    ) as error:
         # networkx does little validation, so invalid input raises many exception types.
         raise UsageError(f"this is not valid GraphML: {_first_line(error)}") from error
     return graph
@@ -135,12 +145,13 @@ def _topology(graph: nx.Graph[Any], label: str | None) -> ImportedGraph:
     Two opposite directed edges with the same link id and the same numbers become one two-way link.
     """
     topology = ImportedGraph()
-    names: dict[Any, str] = {}
+    names = _names(graph, label)
     for node, attributes in graph.nodes(data=True):
-        name = _name(node, attributes, label)
+        name = names[node]
+        if not name:
+            raise UsageError("a node has an empty id")
         if name in topology.brokers:
             raise UsageError(f"two nodes are called `{name}`")
-        names[node] = name
         topology.brokers[name] = {
             **{key: str(attributes[key]) for key in BROKER_TEXTS if attributes.get(key) not in (None, "")},
             **_numbers(attributes, {key: (key,) for key in BROKER_NUMBERS}, f"node `{name}`"),
@@ -175,16 +186,23 @@ def _topology(graph: nx.Graph[Any], label: str | None) -> ImportedGraph:
     return topology
 
 
-def _name(node: object, attributes: Mapping[str, Any], label: str | None) -> str:
-    if label is None:
-        name = str(node)
-    else:
-        if attributes.get(label) in (None, ""):
-            raise UsageError(f"node `{node}` has no `{label}` attribute to use as its name")
-        name = str(attributes[label])
-    if not name:
-        raise UsageError("a node has an empty id")
-    return name
+def _names(graph: nx.Graph[Any], label: str | None) -> dict[Any, str]:
+    """Name each node by its `label`, or else by its id. Equal labels get the id as a suffix, as in ``Marlow #2``."""
+    names = {node: str(node) for node in graph}
+    if label is None or not names:
+        return names
+    labels = {node: str(text) for node, text in graph.nodes(data=label) if text not in (None, "")}
+    if not labels:
+        raise UsageError(f"node `{next(iter(names))}` has no `{label}` attribute to use as its name")
+    names |= labels
+    counts = Counter(names.values())
+    taken = set(counts)
+    for node, text in labels.items():
+        if counts[text] > 1:
+            while names[node] in taken:
+                names[node] += f" #{node}"
+            taken.add(names[node])
+    return names
 
 
 def _numbers(attributes: Mapping[str, Any], wanted: Mapping[str, Sequence[str]], where: str) -> dict[str, float]:

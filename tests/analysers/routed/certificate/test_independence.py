@@ -88,8 +88,8 @@ import sys
 from momlint.cli import main
 assert main(["verify", {certificate!r}]) == 0
 print([name for name in sys.modules if name.startswith((
-    "momlint.analysers.routed.graph", "momlint.analysers.routed.smt", "momlint.analysers.routed.checks", "momlint.lint",
-    "momlint.analysers.routed.overlay", "momlint.analysers.routed.recovery",
+    "momlint.analysers.routed.graph", "momlint.analysers.routed.smt", "momlint.analysers.routed.checks",
+    "momlint.analysers.routed.analyser", "momlint.analysers.routed.overlay", "momlint.analysers.routed.recovery",
     "momlint.analysers.routed.certificate.make", "rustworkx", "networkx", "z3", "pysmt"))])
 """
     done = subprocess.run(
