@@ -77,9 +77,10 @@ def _obstacle(report: Report) -> str:
         if entry.state is State.DOUBTED
     }
     for finding in report.findings:
-        if finding.meaning.doubts >= {Property.LOOP_FREEDOM, Property.DELIVERY}:
+        if finding.meaning.doubts >= set(Property):
             return f"the topology may not state what you mean ({finding.code})"
-    if Property.LOOP_FREEDOM in doubted and doubted[Property.LOOP_FREEDOM] != doubted.get(Property.DELIVERY):
+    # A hidden finding that doubts every property says nothing about cycles.
+    if doubted.get(Property.LOOP_FREEDOM) not in (None, doubted.get(Property.DUPLICATE_FREEDOM)):
         return "the links form a cycle, and only the brokers' loop prevention stops it"
     for finding in report.findings:
         if FaultTrait.MISSING_RIGHT in fault_of(finding.phrase).traits:

@@ -17,6 +17,8 @@ verdict:
       unaffected: The file is checked as if it had the key.
     range-in-name:
       unaffected: The name is checked as one broker.
+    missing-comma:
+      unaffected: The value is checked as it is written.
     mistyped-range:
       unaffected: The value is checked as it is written.
 why: >-

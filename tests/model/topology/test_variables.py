@@ -76,6 +76,7 @@ def test_a_short_form_gives_the_intended_network_or_no_proof():
         (REGIONS + '  "x{n}": {for_each: {⟦n: [01-40]⟧}}', "MOM102", "`n: 01..40`"),
         (REGIONS + '  "x{n}": {for_each: {⟦n: [1...4]⟧}}', "MOM102", "`n: 1..4`"),
         (REGIONS + '  "x{n}": {for_each: {⟦n: [a..d]⟧}}', "MOM102", "list each value"),
+        (REGIONS + '  "x{n}": {for_each: {n: [⟦eu us⟧, "a b", New York]}}', "MOM102", "no comma"),
         (STAR + RELAY + 'links: [[hq, "s*"], ⟦{from: hq, to: s1, max_hops: 1}⟧]', "MOM102", "write `between`"),
     ],
 )

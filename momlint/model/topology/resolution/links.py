@@ -315,8 +315,10 @@ class Links:
 
     def _is_repeated_by_row(self, link: Link, earlier: Link) -> bool:
         """Return whether rows make two parallel links that forward the same topics."""
-        filters, earlier_filters = ([entry.filter for entry in one.filters or ()] for one in (link, earlier))
-        return filters == earlier_filters and all(self._context.origins.cell_of(one.place) for one in (link, earlier))
+        origins = self._context.origins
+        if not (origins.cell_of(link.place) and origins.cell_of(earlier.place)):
+            return False
+        return [entry.filter for entry in link.filters or ()] == [entry.filter for entry in earlier.filters or ()]
 
     def _first_parallel(self, link: Link, *, has_id: bool) -> int | None:
         """Return the first earlier link with the same endpoints and an overlapping direction.

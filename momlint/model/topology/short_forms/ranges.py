@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.topology.sections.forms import RANGE
+from momlint.source import MappingNode, ScalarNode, SequenceNode
 from momlint.source.tables import Cell
 
 _RANGE = re.compile(RANGE)
@@ -61,6 +62,25 @@ def range_mistakes(mappings: Sequence[Mapping[str, Cell]], places: Sequence[Plac
                     yield Draft("MOM102", at, phrase("empty-range", range=item), "write the smaller number first")
             if len(items) == 1 and (help_ := _range_advice(name, items[0])):
                 yield Draft("MOM102", at, phrase("mistyped-range", name=name, value=items[0]), help_, warned=True)
+
+
+def missing_commas(mapping: MappingNode, place: Place) -> Iterator[Draft]:
+    """Warn of each unquoted value in the lists of a mapping that looks like two, as in ``[eu us, ap]``."""
+    for key, values in mapping.pairs():
+        if not isinstance(values, SequenceNode):
+            continue
+        for index, value in enumerate(values.items):
+            if isinstance(value, ScalarNode) and not value.style and _looks_like_a_list(value.text):
+                at = Place(place.document, (*place.path, key.text, index))
+                help_ = "separate the values with a comma, or quote the value if it is one"
+                yield Draft("MOM102", at, phrase("missing-comma", value=value.text), help_, warned=True)
+
+
+def _looks_like_a_list(text: str) -> bool:
+    """Return whether a text has several words, and is neither a name such as ``New York`` nor a mistyped range."""
+    words = text.split()
+    is_range = len(words) == 3 and words[0].isdigit() and not words[1].isdigit()
+    return ";" in text or (len(words) > 1 and not (text.istitle() or is_range or ".." in text))
 
 
 def _range_advice(name: str, value: str) -> str | None:

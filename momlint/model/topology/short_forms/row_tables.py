@@ -13,7 +13,7 @@ from momlint.findings import Draft, Place, Problem
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.rows import Use
 from momlint.model.topology.short_forms.detecting import entries_with_tables
-from momlint.model.topology.short_forms.ranges import as_cell, range_mistakes
+from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, range_mistakes
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
 from momlint.source.decoding import Text, decode
@@ -89,6 +89,9 @@ class TableFiles:
             return None
         mappings = [{name: as_cell(value) for name, value in mapping.items()} for mapping in written]
         mistakes = list(range_mistakes(mappings, places))
+        for mapping, at in zip(nodes, places, strict=True):
+            if isinstance(mapping, MappingNode):
+                mistakes += missing_commas(mapping, at)
         entry.checked.drafts += mistakes
         return MappingTable(source.file, mappings, nodes) if all(draft.warned for draft in mistakes) else None
 
