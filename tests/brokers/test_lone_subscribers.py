@@ -155,6 +155,6 @@ def test_artemis_addresses():
                 delivered, expected = driver.delivered(files, routes), proved(files, routes)
                 if delivered != expected or not delivered:
                     disagreements[kind, limits] = {"delivered": delivered, "proved": expected}
-    # A known difference, which docs/brokers/artemis.md lists: these brokers lose the second hop of a core federation.
-    second_hop_lost = {"delivered": {"t.near"}, "proved": {"t.near", "t.far"}}
+    # These brokers ignore `max-hops` in the XML of a core federation, so momlint reports a gap.
+    second_hop_lost = {"delivered": {"t.near"}, "proved": set()}
     assert disagreements == {("federation", "22"): second_hop_lost, ("federation", "12"): second_hop_lost}

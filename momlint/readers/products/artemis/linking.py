@@ -20,6 +20,7 @@ from momlint.readers.products.artemis.bridges import report_undeclared
 from momlint.readers.products.artemis.clusters import Carried, link_clusters, report_unknown
 from momlint.readers.products.artemis.diverts import apply_diverts
 from momlint.readers.products.artemis.ends import ArtemisBrokers, blocked
+from momlint.readers.products.artemis.federation_chains import report_chains
 from momlint.readers.products.artemis.model import (
     BY_AMQP,
     BY_CLUSTER,
@@ -51,6 +52,7 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
     has_pairs = any(server.ha_policy for _, server in brokers)
     declared = {broker.id: _declared_traffic(broker, server) for broker, server in brokers if has_pairs}
     transferred = _settle_declared_routes(brokers, discovery)
+    report_chains(brokers)
     _add_implied_routes(brokers, discovery)
 
     # These steps need the complete routes.
