@@ -77,7 +77,7 @@ def _obstacle(report: Report) -> str:
         if entry.state is State.DOUBTED
     }
     for finding in report.findings:
-        if finding.meaning.doubts >= set(Property):
+        if finding.meaning.doubts >= {Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM, Property.DELIVERY}:
             return f"the topology may not state what you mean ({finding.code})"
     # A hidden finding that doubts every property says nothing about cycles.
     if doubted.get(Property.LOOP_FREEDOM) not in (None, doubted.get(Property.DUPLICATE_FREEDOM)):

@@ -12,13 +12,9 @@ from dataclasses import replace
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place
 from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.tolerated import ToleratedCase
-
-
-def empty_requirement(place: Place, name: str, why: str, help_: str) -> Draft:
-    """Return the finding for the key or entry `name` at `place`. `why` is a phrase that says what it lacks."""
-    return Draft("MOM205", place, phrase("empty-requirement", name=name, why=why), help_)
 
 
 def find_empty_requirements(topology: Topology, origins: Origins, *, has_configuration: bool) -> Iterator[Draft]:

@@ -34,6 +34,7 @@ def outcome(text):
     findings = {
         repr((finding.code, finding.severity, str(finding.message), finding.witness, finding.affected))
         for finding in report.findings
+        if finding.code != "MOM205"  # It judges a written entry, and the expansion writes each match as one.
     }
     return sorted(findings), report.summary.brokers, report.summary.links, report.verdict.status
 

@@ -12,11 +12,15 @@ from momlint.model.topology.tolerated import ToleratedCase
 
 
 def failed_targets(topology: Topology) -> Iterator[Draft]:
-    """Yield a finding for each written list of targets that a scenario or a tolerated failure exhausts."""
+    """Yield a finding for each written list of targets that a scenario or a tolerated failure exhausts.
+
+    A broker without clients has nothing to move, so it may fail with its targets.
+    """
     if "failures.takeover" in topology.incomplete:
         return
     search = _FailureSearch(topology)
-    for failed in topology.takeover_places:
+    with_clients = _brokers_with_clients(topology)
+    for failed in filter(with_clients.__contains__, topology.takeover_places):
         for clients, targets in topology.takeover[failed].by_noun():
             if not targets or failed in targets:  # Resolution rejects a broker that is its own target.
                 continue
@@ -28,6 +32,17 @@ def failed_targets(topology: Topology) -> Iterator[Draft]:
             elif elements := search.tolerated_failure(down):
                 when = phrase("when-failed", failed=joined(elements), verb="fails" if len(elements) == 1 else "fail")
                 yield failed_with_targets(topology, down, clients, when=when, colour=None)
+
+
+def _brokers_with_clients(topology: Topology) -> set[int]:
+    """Return the brokers that may serve a publisher or a subscriber, themselves or in a virtual host."""
+    if any(topic.clients for topic in topology.topics) or (topology.subscriptions and not topology.publications):
+        return set(range(len(topology.brokers)))
+    ends = {entry.broker for entry in (*(topology.subscriptions or ()), *(topology.publications or ()))}
+    for topic in topology.topics:
+        ends.update(topic.publishers, topic.subscribers, (queue.broker for queue in topic.queues))
+    hosts = {topology.brokers[end].host for end in ends}
+    return ends | {number for number, broker in enumerate(topology.brokers) if broker.id in hosts}
 
 
 def has_failed_targets(topology: Topology, colour: Colour, names: Sequence[str]) -> bool:

@@ -9,9 +9,9 @@ from pydantic import BaseModel
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place
-from momlint.model.topology.empty_requirements import empty_requirement
 from momlint.model.topology.sections.selector_text import CompoundSelector, LinksBetween, SelectorList
 from momlint.model.topology.selectors import BrokerIndex
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 

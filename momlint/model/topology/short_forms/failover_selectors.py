@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from momlint.base.name_patterns import Bindings
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.model.topology.empty_requirements import empty_requirement
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.takeover import ROLES, target_names

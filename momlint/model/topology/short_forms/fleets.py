@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Place
-from momlint.model.topology.empty_requirements import empty_requirement
 from momlint.model.topology.resolved import UNLISTED
 from momlint.model.topology.rows import Row
 from momlint.model.topology.sections.forms import is_table
 from momlint.model.topology.sections.selector_text import is_by_attribute, items_of
 from momlint.model.topology.selectors import BrokerIndex
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.exceptions import idle_exception
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
 from momlint.model.topology.short_forms.list_selectors import shared_bindings

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 from momlint.base.name_patterns import Bindings, substitute
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.model.topology.empty_requirements import empty_requirement
 from momlint.model.topology.rows import Row
 from momlint.model.topology.sections.selector_text import ATTRIBUTE, SelectorList
 from momlint.model.topology.selectors import BrokerIndex, Selected
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.expansion import MAX_ENTRIES, Expansion, substituted, variables_in
 from momlint.model.topology.short_forms.failover_selectors import failover_targets, report_two_patterns, target_sides
 from momlint.model.topology.short_forms.origins import Match
