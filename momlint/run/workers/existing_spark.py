@@ -86,7 +86,7 @@ class BorrowedSession(SessionProvider):
     """The caller's session, which stays open and keeps its settings. `master` and `conf` must agree with it."""
 
     def __init__(self, spark: SparkSession, master: str | None, conf: Mapping[str, str]) -> None:
-        super().__init__("the active SparkSession", conf)
+        super().__init__(master="the active SparkSession", conf=conf)
         self._spark = spark
         self._wanted_master = master
 
@@ -125,7 +125,7 @@ class SubmittedSession(SessionProvider):
     """
 
     def __init__(self, master: str | None, conf: Mapping[str, str]) -> None:
-        super().__init__("the submitted master" if master is None else master_url(master), conf)
+        super().__init__(master="the submitted master" if master is None else master_url(master), conf=conf)
         if master is not None:
             self._conf["spark.master"] = self.master
 

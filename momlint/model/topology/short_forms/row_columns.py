@@ -35,7 +35,9 @@ class ColumnFinder:
         for use in entry.uses:
             found = table.columns_named(use.variable)
             if len(found) > 1:
-                self._report(entry, table, use, phrase("column-twice", name=use.variable), "rename one of the columns")
+                self._report_once(
+                    entry, table, use, phrase("column-twice", name=use.variable), "rename one of the columns"
+                )
                 return None
             if found:
                 columns[use.variable] = found[0]
@@ -66,9 +68,9 @@ class ColumnFinder:
             help_ += "; the header must be the first line with several filled cells"
         elif use.path and use.path[0] in _BINDING_KEYS:
             help_ += "; write `*` to select any text"
-        self._report(entry, table, use, phrase("no-such-column", name=use.variable), help_)
+        self._report_once(entry, table, use, phrase("no-such-column", name=use.variable), help_)
 
-    def _report(self, entry: WrittenEntry, table: Table, use: Use, message: str, help_: str) -> None:
+    def _report_once(self, entry: WrittenEntry, table: Table, use: Use, message: str, help_: str) -> None:
         if (table, use.variable) in self._reported or table in self._without_header:
             return
         self._reported.add((table, use.variable))
