@@ -140,7 +140,8 @@ class _GrantChecker:
             return problem if self._has_all_topics else graded(problem, _ELSEWHERE)
         if self._is_quoted_reference(acl):
             return graded(
-                self._report(user, acl, undeclared, "remove the quotes around the reference", None), _ELSEWHERE
+                self._report(user, acl, undeclared, advice="remove the quotes around the reference", topic=None),
+                _ELSEWHERE,
             )
         if is_closed and self._is_in_own_namespace(acl):
             return graded(self._report(user, acl, undeclared, advice, closest(name, similar)), _ELSEWHERE)
