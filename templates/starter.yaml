@@ -17,6 +17,7 @@ topics:                   # the brokers with publishers and subscribers; `max_ho
   weather: {publishers: [london], subscribers: [paris, berlin], max_hops: 2}
 
 routing:
+  # product: zenoh        # name yours in place of `protocol`: mosquitto, nats, qpid, rabbitmq or zenoh
   protocol: shortest-path # route by lowest cost; the order of `brokers` breaks ties
   # With `protocol: tables`, list the routes as broker: {next hop: [destinations]}
   # tables:

@@ -38,6 +38,8 @@ class ComparedPath(NamedTuple):
     latency_ms: Fraction | None = None
     hops: int | None = None
     overruns: tuple[Overrun, ...] = ()
+    #: The choice of uplinks that leads to this path, as a clause.
+    condition: str = ""
 
 
 class FailureScenario(NamedTuple):

@@ -166,7 +166,11 @@ def _describe_path(path: ComparedPath) -> str:
                 parts.append(counted(path.hops, "hop"))
             if path.overruns:
                 parts.append(describe_overruns(path.overruns))
+            if path.condition:
+                parts.append(path.condition)
             return ", ".join(parts)
+        case "stopped" if path.condition:
+            return f"lost {path.condition}"
         case "looped":
             return f"{arrow(path.brokers)}, in a loop"
     return f"{arrow(path.brokers)}, and ends there" if len(path.brokers) > 1 else f"stuck at {path.brokers[0]}"

@@ -4,6 +4,7 @@ title: An equally short path exceeds a budget
 severity: warning
 since: "0.5.0"
 yields_to:
+  MOM308: [budget]
   MOM601: [budget]
   MOM602: [budget]
 verdict:

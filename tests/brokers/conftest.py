@@ -13,6 +13,7 @@ _GROUPS = {
     "test_random_edits": "fixed-ports",
     "test_random_rabbitmq_edits": "fixed-ports",
     "test_amqp10": "shared-rabbitmq",
+    "test_designs": "shared-rabbitmq",
     "test_lone_subscribers": "shared-rabbitmq",
     "test_rabbitmq": "shared-rabbitmq",
     "test_rabbitmq_choices": "shared-rabbitmq",

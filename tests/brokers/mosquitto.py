@@ -75,7 +75,7 @@ def observe(
 
     `files` and `ports` come from `on_loopback`. The messages in `together` are published at once. Those in `singly` may
     loop and are published one at a time. Counting stops after `quiet_seconds` without a copy, or after `longest`
-    seconds. `bridges` is the number of connections to wait for.
+    seconds. `bridges` is the number of connections to wait for. ``{broker}`` in a filter is the subscriber's broker.
     """
     mosquitto = program("mosquitto")
     seen = Seen()
@@ -105,7 +105,8 @@ def observe(
             client.username_pw_set("watcher")
             ready = threading.Event()
             client.on_subscribe = lambda *_, ready=ready: ready.set()
-            client.on_connect = lambda client, *_: client.subscribe([(filter_, 0) for filter_ in filters])
+            own = [(filter_.replace("{broker}", name), 0) for filter_ in filters]
+            client.on_connect = lambda client, *_, own=own: client.subscribe(own)
             client.on_message = on_message
             client.connect("127.0.0.1", port)
             client.loop_start()

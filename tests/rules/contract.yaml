@@ -15,6 +15,7 @@ MOM202: W topic-without-publisher
 MOM203: W isolated-broker
 MOM204: W partitioned-overlay
 MOM205: W empty-requirement
+MOM206: E product-mismatch
 MOM301: E unreachable-subscriber
 MOM302: E forwarding-loop
 MOM303: E black-hole
@@ -22,6 +23,7 @@ MOM304: E next-hop-not-neighbour
 MOM305: W detour
 MOM306: W latent-fault
 MOM307: W tie-loses-message
+MOM308: E unsafe-uplink
 MOM401: E scenario-clash
 MOM402: E failure-without-scenario
 MOM403: E route-uses-failed-element

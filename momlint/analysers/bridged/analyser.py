@@ -108,6 +108,7 @@ class _BridgedAnalysis:
             return
         from momlint.analysers.bridged.loops import diagnosis
         from momlint.analysers.bridged.loops.advice import Adviser
+        from momlint.analysers.bridged.loops.leaf_nodes import check_leaf_nodes
 
         request, outcomes = self.request, self._new_outcomes()
         if request.only_delivery is not None:
@@ -125,8 +126,11 @@ class _BridgedAnalysis:
 
         # `looping` and `duplicating` name the connections that have a finding, so that later checks skip them.
         adviser = Adviser(self.loaded, outcomes)
-        loop_drafts, looping = diagnosis.loops(outcomes, adviser)
-        yield from self.selected(loop_drafts)
+        leaf_nodes = check_leaf_nodes(outcomes.relay, is_deployed=self.loaded.configuration is not None)
+        self.assumed |= leaf_nodes.assumed
+        loop_drafts, looping = diagnosis.loops(outcomes, adviser, leaf_nodes.reported)
+        looping |= leaf_nodes.reported
+        yield from (*leaf_nodes.drafts, *self.selected(loop_drafts))
         duplicate_drafts, duplicating = diagnosis.duplicates(outcomes, adviser, looping)
         yield from self.selected(duplicate_drafts)
 

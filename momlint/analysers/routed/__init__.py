@@ -6,6 +6,7 @@ The tables are computed or configured, and recovery tables give the next hops af
 - `questions` defines the queries. `graph`, `smt` and `smv` are the engines that answer them, and `query_runner` chooses
   an engine.
 - `diagnosis` finds the causes of failed deliveries. `checks` and `policies` turn them into findings.
+- `uplinks` follows the routes over each uplink of a broker without transit.
 - `specs` checks temporal specifications, and `flooding` checks the recovery protocol.
 - `recovery`, `certificate`, `why` and `difference` implement ``plan``, ``verify``, ``why`` and ``diff``.
 """

@@ -15,6 +15,7 @@ from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.overlay.ragged import without
 from momlint.analysers.routed.query_runner import UndecidedScope
 from momlint.base.phrasing import phrase
+from momlint.model.topology.uplinks import topics_with_several_uplinks
 
 if TYPE_CHECKING:
     from momlint.analysers.ledger import Ledger
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from momlint.findings import Draft
 
 #: The rules whose findings name every topic that violates them.
-_NAMING_TOPICS: Final = frozenset({"MOM301", "MOM502", "MOM601", "MOM602"})
+_NAMING_TOPICS: Final = frozenset({"MOM301", "MOM308", "MOM502", "MOM601", "MOM602"})
 #: The rule that reports each kind of faulty route, without and with recovery tables. The default is MOM303.
 _RULE_OF_CAUSE: Final = {"loop": "MOM302", "not-neighbour": "MOM304"}
 _RULE_IN_RECOVERY: Final = {**_RULE_OF_CAUSE, "failed-hop": "MOM403", "missing": "MOM405"}
@@ -36,6 +37,8 @@ def record_findings(ledger: Ledger, drafts: Iterable[Draft]) -> None:
         elif draft.code == "MOM307" and draft.affected is not None:
             # A finding about other topics may supersede this one.
             ledger.leave_unchecked("its delivery depends on a tie", draft.affected.topics)
+        elif draft.code == "MOM308" and draft.warned and draft.affected is not None:
+            ledger.leave_unchecked("its budget depends on a tie", draft.affected.topics)
         elif draft.code in _NAMING_TOPICS and draft.affected is not None:
             ledger.violate(draft.code, draft.affected.topics)
 
@@ -47,6 +50,7 @@ def needed_rules(context: CheckContext) -> list[str]:
     needed = {
         "MOM301": has_colours,
         "MOM307": context.ties_may_lose,
+        "MOM308": context.needs_each_uplink,
         "MOM402": topology.needs_all_colours and (has_tolerance or context.rows_are_recovery),
         "MOM502": has_tolerance or (has_colours and context.keeps),
         "MOM503": has_tolerance or has_colours,
@@ -73,6 +77,17 @@ def record_skipped(ledger: Ledger, context: CheckContext, selects: Callable[[str
     if not context.without_failure.any():
         keys = [topic.name for topic in topology.topics if topic.normal_latency_ms is not None]
         ledger.leave_unchecked("no scenario describes normal operation", keys)
+
+
+def assumed_routing(context: CheckContext) -> list[str]:
+    """Return what a proof assumes about the brokers' choice of paths, because no product vouches for it."""
+    topology = context.topology
+    conditions = []
+    if topology.protocol == "shortest-path" and topology.product is None and not context.rows_are_recovery:
+        conditions.append("computed-routes")
+    if topology.uplinks == "best" and topics_with_several_uplinks(topology):
+        conditions.append("best-uplink")
+    return conditions
 
 
 def record_lost_messages(ledger: Ledger, context: CheckContext) -> None:

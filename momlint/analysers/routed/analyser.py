@@ -218,18 +218,25 @@ class RoutedAnalysis:
 
     def _run_accounting(self) -> None:
         """Record the lost messages and the exempt routes in the ledger, and measure the budgeted routes."""
-        from momlint.analysers.routed.accounting import record_exemptions, record_lost_messages, record_skipped
+        from momlint.analysers.routed.accounting import (
+            assumed_routing,
+            record_exemptions,
+            record_lost_messages,
+            record_skipped,
+        )
 
         def account(context: CheckContext) -> Iterable[Draft]:
             record_skipped(self._ledger, context, self.request.selects)
             if context.asked_arrival:
+                if len(context.overlay.pair_source):
+                    self._assumed |= dict.fromkeys(assumed_routing(context), 0)
                 record_lost_messages(self._ledger, context)
                 self._exempt_routes = record_exemptions(self._ledger, context)
             return ()
 
         def measure(context: CheckContext) -> Iterable[Draft]:
             if context.latencies is not None:
-                self._slowest_ms = context.latencies.slowest_ms()
+                self._slowest_ms = max(context.latencies.slowest_ms(), context.slowest_uplink_ms)
                 if self.request.selects("MOM604") and (paths := context.longest_paths) is not None:
                     self._slowest_ms = max(self._slowest_ms, float(paths.found.slowest * paths.model.unit))
                 if context.latencies.lacks_a_latency():

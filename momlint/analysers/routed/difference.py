@@ -27,6 +27,7 @@ from momlint.analysers.routed.walk_ends import served_ends
 from momlint.base.errors import InternalError
 from momlint.findings.change_records import KINDS, ComparedPath, Comparison, FailureScenario, Kind, RoutedChange
 from momlint.model.topology.takeover import split_brokers
+from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -55,6 +56,7 @@ def compare(
         too_many=versions.too_many,
         changes=versions.changes(progress),
         colour=colour,
+        incomplete=tuple(dict.fromkeys((*versions.after.unchecked(), *versions.before.unchecked()))),
     )
 
 
@@ -179,6 +181,13 @@ class _Side:
             return ComparedPath((), "failed")
         taken = walk(self.overlay, colour, start, goal)
         return ComparedPath(tuple(self.brokers[broker] for broker in taken.brokers), taken.end)
+
+    def unchecked(self) -> Iterator[str]:
+        """Yield the reason for each route that is compared only over its best uplinks."""
+        if needs_each_uplink(self.topology):
+            for route in self.outcomes.routes.tolist():
+                if reason := self.outcomes.uplinks.routes.obstacle(*self.overlay.keys.split_pair(route)):
+                    yield reason
 
     def topics(self, source: str, dest: str) -> tuple[str, ...]:
         """Return the topics that require delivery from `source` to `dest`."""
@@ -394,6 +403,13 @@ class _Versions:
             path = side.way(failed, *ends)
             if position >= 0:
                 outcome = side.outcomes.outcome(side.colour_of[failed], position)
+                if (unsafe := side.outcomes.unsafe_uplinks(side.colour_of[failed]).get(position)) is not None:
+                    routes = side.outcomes.uplinks.routes
+                    path = ComparedPath(
+                        routes.names(unsafe),
+                        "arrived" if unsafe.path.arrives else "stopped",
+                        condition=routes.condition(unsafe),
+                    )
                 if (path.end == "arrived") != (outcome.status in ("holds", "late")):
                     raise InternalError(f"the route from {ends[0]} to {ends[1]} did not replay; please report it")
                 path = _measured(path, outcome, budgeted)

@@ -1,7 +1,7 @@
 """Decide whether a required route holds in a colour: it arrives, within its budgets, after any takeover.
 
 ``diff``, ``fix``, ``why``, ``view`` and the studio all ask `RouteOutcomes`. It measures routes with `timings`, as the
-budget rules of ``check`` do.
+budget rules of ``check`` do. With ``uplinks: one``, a route that fails over some uplink takes the result of that one.
 
 A *colour* is a failure scenario. A *route* is a pair of brokers, packed as ``source * n + dest``. They are the homes of
 its publishers and subscribers, which ``takeover`` may move to other brokers.
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.uplinks.faults import UplinkFaults
+    from momlint.analysers.routed.uplinks.routes import UplinkRoute
     from momlint.model.topology.resolved import Topic, Topology
 
 #: ``late``: the message arrives but exceeds a budget. ``down``: an end has failed, and no broker takes it over.
@@ -83,6 +85,20 @@ class RouteOutcomes:
         self._by_colour = np.argsort(self._timings.colour, kind="stable")
         self._colour_start = np.searchsorted(self._timings.colour[self._by_colour], np.arange(overlay.colours + 1))
         self._last: tuple[int, Measurements] | None = None
+        self._unsafe: dict[int, UplinkRoute] = {}
+
+    @cached_property
+    def uplinks(self) -> UplinkFaults:
+        """Return the paths over the other uplinks."""
+        from momlint.analysers.routed.uplinks.faults import UplinkFaults
+
+        return UplinkFaults(self.topology, self.overlay, self.routes, self.budgeted_topics)
+
+    def unsafe_uplinks(self, colour: int) -> dict[int, UplinkRoute]:
+        """Return the path of each route that takes its result in a colour from a choice of uplinks."""
+        if self.topology.uplinks == "one":
+            self.measure(colour)
+        return self._unsafe
 
     def measure(self, colour: int) -> Measurements:
         """Return the results of all routes in a colour. The caller must not change the arrays."""
@@ -96,6 +112,11 @@ class RouteOutcomes:
         measured.dest[changed] = timed.colour_dest[changes]
         measured.hops[changed] = timed.colour_hops[changes]
         measured.latency[changed] = timed.colour_latency[changes]
+        if self.topology.uplinks == "one" and self.overlay.transit is not None:
+            self._unsafe = self.uplinks.in_colour(colour, measured.source, measured.dest, measured.arrives)
+            for position, route in self._unsafe.items():
+                measured.hops[position] = route.hops if route.path.arrives else NEVER
+                measured.latency[position] = route.latency_ms // timed.delays.unit
         self._last = colour, measured
         return measured
 

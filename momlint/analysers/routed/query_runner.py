@@ -51,6 +51,8 @@ T = TypeVar("T")
 QUESTION_SECONDS = 60.0
 #: The advice for a query that ran out of time.
 MORE_TIME = "increase `--timeout`"
+#: The advice for a query that cannot follow ``uplinks: one``.
+BEST_UPLINK = "set `routing: {uplinks: best}` to check this on the assumption that edges use their best uplink"
 
 #: Solvers give better messages when their own timeouts expire, so our fallback timeout is longer by this factor.
 _GRACE = 1.5

@@ -31,7 +31,7 @@ from momlint.findings.verdict import Property
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.model import Budget
+    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
     from momlint.analysers.routed.budgets.paths import LongestPaths
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
@@ -259,6 +259,39 @@ class BudgetsRequest(EngineRequest["frozenset[Budget]"]):
 
     def unanswered(self, undecided: QueryUndecided) -> frozenset[Budget]:
         """Return an empty result, because no budget is known to be exceeded."""
+        return frozenset()
+
+
+@dataclass(frozen=True, slots=True)
+class UplinksRequest(EngineRequest["frozenset[UplinkGoal]"]):
+    """A request for the `goals` that fail over some uplink. MOM308 gives the first answer, so only a solver runs it."""
+
+    model: BudgetModel
+    goals: Sequence[UplinkGoal]
+    subject: str
+    falls_to_smt: bool = False
+
+    @property
+    def properties(self) -> tuple[Property, ...]:
+        """Return the properties of the goals, which are all of one kind."""
+        return (Property.BUDGETS,) if self.goals[0].budget else (Property.DELIVERY, Property.FAULT_TOLERANCE)
+
+    def decided_by(
+        self, engine: Any, guess: frozenset[UplinkGoal] | None = None
+    ) -> frozenset[UplinkGoal] | QueryUndecided:
+        """Find the failing goals with an SMT engine."""
+        failing: frozenset[UplinkGoal] | QueryUndecided = engine.unsafe_uplinks(self.model, self.goals)
+        return failing
+
+    def difference(self, found: frozenset[UplinkGoal], second: frozenset[UplinkGoal]) -> str | None:
+        """Describe the first goal that only one engine refutes, or return None if they agree."""
+        for goal in self.goals:
+            if (goal in found) != (goal in second):
+                return f"{'graph' if goal in found else 'smt'} alone finds an unsafe uplink of topic index {goal.topic}"
+        return None
+
+    def unanswered(self, undecided: QueryUndecided) -> frozenset[UplinkGoal]:
+        """Return an empty result, because no goal is known to fail."""
         return frozenset()
 
 

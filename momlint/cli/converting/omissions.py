@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
+from momlint.model.topology.uplinks import needs_each_uplink
+
 if TYPE_CHECKING:
     from momlint.model.topology import Topology
 
@@ -22,6 +24,7 @@ def with_omissions(text: str, language: str, topology: Topology, covered: Collec
         "tolerate": tolerate is not None and (tolerate.has_failures or tolerate.restarts or tolerate.domain_counts),
         "deduplicated": any(link.deduplicated for link in topology.links),
         "takeover": bool(topology.takeover),
+        "uplinks": needs_each_uplink(topology),
         "specs": bool(topology.specs),
         "availability of stores": bool(topology.clusters) and topology.may_lose_brokers,
         **{section: section in topology.section_places for section in ("pubsub", "delivery")},

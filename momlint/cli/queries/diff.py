@@ -236,7 +236,8 @@ def _compare(
         if not olds[0].bridged:
             from momlint.analysers.routed.difference import compare
 
-            return replace(compare(olds[0].topology, news[0].topology, progress, colour), incomplete=tuple(incomplete))
+            compared = compare(olds[0].topology, news[0].topology, progress, colour)
+            return replace(compared, incomplete=(*incomplete, *compared.incomplete))
     evaluations = old.evaluations | new.evaluations
     facts = FactReview(
         old.units, new.units, FactLines(*versions), _unread_line_test(old, new, arguments.reading.max_bytes)

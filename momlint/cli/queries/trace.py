@@ -35,6 +35,7 @@ def trace(arguments: QueryArguments) -> int:
     from momlint.analysers.routed.overlay.following import walk
     from momlint.analysers.routed.walk_ends import describe_moves, describe_scenario, end_of, have_failed, served_ends
     from momlint.cli.queries.routed_failures import failed_names, selected_scenario
+    from momlint.cli.queries.uplinks import UplinkAnswer, UplinkQueries
 
     topology, start, goal = query.topology, query.start, query.goal
     if goal is None:
@@ -59,13 +60,13 @@ def trace(arguments: QueryArguments) -> int:
         lines += _hops(query.opened.loaded, topology, overlay, scenario, taken, goal)
         lines.append(end_of(topology, overlay, scenario, taken, goal) + _latency(topology, overlay, scenario, taken))
         end, path = taken.end, [topology.brokers[index].id for index in taken.brokers]
-    arrives = end == "arrived"
+    uplinks = UplinkQueries(topology, overlay, scenario).answer(start, goal) if end == "arrived" else UplinkAnswer()
+    arrives = end == "arrived" and not uplinks.is_lost
     receiver = arguments.dest if goal == query.goal else topology.brokers[goal].id
     deliveries = [{"broker": receiver, "topic": arguments.topic, "copies": 1}] if arrives else []
-    query.print(
-        lines, {"failed": [*fail], "loops": end == "looped", "arrives": arrives, "walk": path, "deliveries": deliveries}
-    )
-    return exits.OK if arrives else exits.FINDINGS
+    data = {"failed": [*fail], "loops": end == "looped", "arrives": arrives, "walk": path, "deliveries": deliveries}
+    query.print([*lines, *uplinks.lines], data | uplinks.data)
+    return uplinks.code if arrives else exits.FINDINGS
 
 
 def _subscribers(topology: Topology, topic: str) -> list[int]:
@@ -81,6 +82,7 @@ def _trace_topic(query: FlowQuery) -> int:
     from momlint.analysers.routed.overlay.following import walk
     from momlint.analysers.routed.walk_ends import describe_scenario, end_of, have_failed, served_ends
     from momlint.cli.queries.routed_failures import failed_names, selected_scenario
+    from momlint.cli.queries.uplinks import UplinkQueries
 
     topology, arguments = query.topology, query.arguments
     assert arguments.topic is not None
@@ -90,6 +92,7 @@ def _trace_topic(query: FlowQuery) -> int:
     lines = [f"{topologies.title(topology.name)}: a message on {arguments.topic} from {arguments.source}{when}"]
     subscribers = _subscribers(topology, arguments.topic)
     deliveries, loops = [], False
+    uplinks, code = UplinkQueries(topology, overlay, scenario), exits.OK
     for subscriber in subscribers:
         start, goal, _ = served_ends(topology, overlay, scenario, query.start, subscriber)
         name = topology.brokers[subscriber].id
@@ -101,15 +104,21 @@ def _trace_topic(query: FlowQuery) -> int:
         path = [topology.brokers[index].id for index in taken.brokers]
         lines.append(f"  to {name}: {arrow(path)}; {end_of(topology, overlay, scenario, taken, goal)}")
         loops = loops or taken.end == "looped"
-        if taken.end == "arrived":
-            deliveries.append({"broker": path[-1], "topic": arguments.topic, "copies": 1, "walk": path})
+        if taken.end != "arrived":
+            continue
+        choices = uplinks.answer(start, goal)
+        if choices.code != exits.OK:
+            code = choices.code
+            lines += (f"    {line}" for line in choices.lines)
+        if not choices.is_lost:
+            deliveries.append({"broker": path[-1], "topic": arguments.topic, "copies": 1, "walk": path} | choices.data)
     arrives = bool(subscribers) and len(deliveries) == len(subscribers)
     if subscribers:
         lines.append(f"arrived at {len(deliveries):,} of {counted(len(subscribers), 'subscriber')}")
     else:
         lines.append(f"no broker subscribes to {arguments.topic}")
     query.print(lines, {"failed": [*fail], "loops": loops, "arrives": arrives, "deliveries": deliveries})
-    return exits.OK if arrives else exits.FINDINGS
+    return code if arrives else exits.FINDINGS
 
 
 def _latency(topology: Topology, overlay: Overlay, scenario: int, taken: MessagePath) -> str:

@@ -75,7 +75,7 @@ def _why_routed(query: FlowQuery, homes: tuple[int, int], engine: Engine) -> int
         data["colour"] = topology.colours[scenario].name
     lines = [title + when, *describe_moves(topology, moves), *answer.lines, *chain_lines(answer.chains)]
     query.print(lines, data | answer.data | chain_data(answer.chains))
-    return exits.OK if answer.success else exits.FINDINGS
+    return answer.code if answer.success else exits.FINDINGS
 
 
 class _Answer(NamedTuple):
@@ -85,11 +85,14 @@ class _Answer(NamedTuple):
     lines: list[str]
     data: dict[str, Any]
     chains: list[Chain]
+    #: The exit code if the message arrives.
+    code: int = exits.OK
 
 
 def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engine: Engine) -> _Answer:
-    from momlint.analysers.routed.why.answers import answer, needed_by_budgets
+    from momlint.analysers.routed.why.answers import answer, needed_by_budgets, with_needed_links
     from momlint.analysers.solving.limits import GaveUp
+    from momlint.cli.queries.uplinks import UplinkAnswer, UplinkQueries
     from momlint.report.changes import describe_overruns, overrun_object
 
     loaded = query.opened.loaded
@@ -97,10 +100,18 @@ def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engin
         result = answer(loaded, question, engine, 60.0)
     except GaveUp as reason:
         raise UsageError(f"{reason}; `--engine graph` needs no solver") from reason
+    uplinks = UplinkQueries(question.topology, question.overlay, question.colour)
+    choices = uplinks.answer(question.source, question.dest) if result.arrives else UplinkAnswer()
+    if choices.is_lost:
+        data = _as_json(result) | choices.data | {"arrives": False, "holds": False, "end": "stopped"}
+        lines = ["does not arrive over every uplink", *choices.lines, "Link the hubs of the edge to each other."]
+        return _Answer(success=False, lines=lines, data=data | {"lines": [], "either": []}, chains=[])
+    if result.arrives:
+        result = with_needed_links(loaded, question, result, uplinks.needed_links(question.source, question.dest))
     outcome = question.outcome(homes)
     if result.arrives != (outcome.status in ("holds", "late")):
         raise InternalError("the explanation of the route does not agree with its check; please report the file")
-    data = _as_json(result) | {"holds": outcome.status == "holds"}
+    data = _as_json(result) | {"holds": outcome.status == "holds" and choices.code == exits.OK} | choices.data
     chains = chains_of(query.opened, _crossings(question))
     if not result.arrives:
         return _Answer(success=False, lines=[*_describe_loss(result)], data=data, chains=chains)
@@ -118,14 +129,16 @@ def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engin
     lines = [f"{'over budget' if outcome.overruns else 'arrives'}: {path}"]
     budget_lines: Sequence[ConfigLine] = ()
     if outcome.overruns:
-        lines.append(f"It takes {joined(amounts)}, {describe_overruns(outcome.overruns)}.")
+        takes = "Over its worst uplinks, it takes" if "uplinks" in choices.data else "It takes"
+        lines.append(f"{takes} {joined(amounts)}, {describe_overruns(outcome.overruns)}.")
         data["exceeds"] = [*map(overrun_object, outcome.overruns)]
     elif amounts:
         lines.append(f"It takes {joined(amounts)}, within its budgets.")
         budget_lines = needed_by_budgets(loaded, question, homes)
         data["budget_lines"] = [line.plain() for line in budget_lines]
+    lines += choices.lines
     lines += _describe_dependencies(result, budget_lines)
-    return _Answer(success=True, lines=lines, data=data, chains=chains)
+    return _Answer(success=True, lines=lines, data=data, chains=chains, code=choices.code)
 
 
 def _stopped_by_link(answer: _Answer) -> _Answer:

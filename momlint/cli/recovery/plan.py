@@ -286,6 +286,8 @@ def _section(
 
 
 def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topology]:
+    from momlint.model.topology.uplinks import needs_each_uplink
+
     loaded = topologies.load_routed("plan", path, arguments.topology, arguments.reading, tables=False)
     topology = _to_plan(loaded)
     _require_valid(topology, loaded.source.file, bool(loaded.source.problems))
@@ -293,6 +295,11 @@ def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topo
         complain(
             f"momlint: note: {loaded.source.file}: the plan uses shortest paths, not the routes in `routing.tables`, "
             "which are ignored once there are recovery routes"
+        )
+    if needs_each_uplink(topology):
+        complain(
+            f"momlint: note: {loaded.source.file}: the plan assumes that edges use their best uplink, "
+            "so `momlint check` cannot prove it with `uplinks: one`"
         )
     return loaded, topology
 

@@ -13,6 +13,7 @@ from momlint.findings import Problem
 from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.durability import LinkDurability
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
@@ -274,7 +275,11 @@ class _RoutedDocuments(_Documents):
     """Builds the documents of routers, whose links have a cost and no filters."""
 
     def _routing(self) -> dict[str, object]:
-        return {} if "protocol" in self._peers.manifest.routing else {"protocol": "shortest-path"}
+        routing: dict[str, object] = {"protocol": "shortest-path"}
+        for broker in self._network.brokers.values():
+            if broker.kind in FORWARDING:
+                routing["product"] = broker.kind
+        return {key: value for key, value in routing.items() if key not in self._peers.manifest.routing}
 
     def _link(self, link: Link) -> PositionedValue:
         name = f"{self._peers.name_of(link.owner)}.{link.route.id}"

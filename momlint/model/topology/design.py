@@ -11,7 +11,8 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from momlint.findings import Place
-from momlint.model.topology.resolved import Guard, Link, LinkFilter
+from momlint.model.topology.guards import Guard
+from momlint.model.topology.resolved import Link, LinkFilter
 from momlint.model.topology.syntaxes import Syntax
 
 if TYPE_CHECKING:

@@ -24,6 +24,7 @@ from momlint.model.topology.resolved import Topology
 from momlint.model.topology.rows import USED_BY_ENTRY
 from momlint.model.topology.short_forms.detecting import entries_with_tables, has_selectors, ranges_in_names
 from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.short_forms.products import expand_product
 from momlint.model.topology.short_forms.shapes import ShapeExpander
 from momlint.model.topology.spellings import SECTION_OF_BROKER_KEY
 from momlint.model.topology.validation.quick import is_null
@@ -337,9 +338,7 @@ class Loader:
         """Load the document, its includes and the configuration files that its brokers name."""
         self.read(kinds)
         own_count = len(self.checked)
-        is_manifest = any(entry.config for entry in self._broker_entries())
-        is_manifest |= any(checked.model and checked.model.deployment for checked in self.checked[:1])
-        configuration = configure(self.loaded, self.refuse) if is_manifest and configure is not None else None
+        configuration = configure(self.loaded, self.refuse) if self._is_manifest() and configure is not None else None
         if configuration is not None:
             self.add_configuration(configuration)
         return self.resolve(_stem(self.loaded.source.file), None if configuration is None else own_count)
@@ -355,9 +354,15 @@ class Loader:
         if not (self.checked[0].model and self.checked[0].model.deployment):
             self.checked[:] = self.without_selectors(self.checked)
         self._expand_broker_lists()
+        if not self._is_manifest():
+            expand_product(self.checked)
         self.loaded.sources += self.messages.sources.values()
         self.loaded.problems += self.messages.problems
         return self
+
+    def _is_manifest(self) -> bool:
+        has_deployment = any(checked.model and checked.model.deployment for checked in self.checked[:1])
+        return has_deployment or any(entry.config for entry in self._broker_entries())
 
     def _broker_entries(self) -> Iterator[BrokerEntry]:
         for checked in self.checked:
@@ -456,6 +461,7 @@ class Loader:
         else:
             loaded.topology = resolver.run(
                 has_routers=files.routed,
+                products=set(files.kinds.values()),
                 inlets=files.inlets,
                 choices=files.choices,
                 address_choices=files.address_choices,

@@ -20,6 +20,7 @@ from pydantic import (
 )
 
 from momlint.base.phrasing import reworded
+from momlint.model.facts.forwarding import FORWARDING, ProductName, Uplinks
 from momlint.model.topology.sections.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
 from momlint.model.topology.sections.failures_model import (
     FailuresEntry,
@@ -199,6 +200,9 @@ class QueueEntry(Model):
 class RoutingEntry(Model):
     """How brokers route messages."""
 
+    product: Annotated[ProductName, Takes(f"one of {', '.join(FORWARDING)}")] | None = Field(
+        None, description="The broker product. It supplies the defaults of `protocol`, `syntax`, `guard` and `uplinks`."
+    )
     protocol: Annotated[Literal["shortest-path", "tables", "relay"], Takes("shortest-path, tables or relay")] = Field(
         "shortest-path",
         description="shortest-path: next hops follow the lowest cost, with ties broken by the order of `brokers`; "
@@ -230,6 +234,11 @@ class RoutingEntry(Model):
         None,
         description="How routes react to a failure: heal (recompute them; the default for shortest-path) or keep "
         "(leave them unchanged; the default for tables).",
+    )
+    uplinks: Annotated[Uplinks, Takes("best or one")] | None = Field(
+        None,
+        description="Which links a broker with `transit: false` uses: best (the best one for each message; the "
+        "default) or one (it keeps any one that works, so routes must hold over each).",
     )
     static_rows: Annotated[Literal["keep", "withdraw"], Takes("keep or withdraw")] = Field(
         "keep",

@@ -14,10 +14,12 @@ from momlint.findings import Place
 from momlint.findings.verdict import ClientRole
 from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.clients import ClientHop
+from momlint.model.facts.forwarding import Uplinks
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
+from momlint.model.topology.guards import Guard
 from momlint.model.topology.syntaxes import Syntax
 from momlint.model.topology.takeover import Takeovers, split_brokers
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
@@ -33,29 +35,6 @@ if TYPE_CHECKING:
 NOWHERE = Place(0, ())
 #: The index of a broker that its list does not name. Its place is that of the list or of the entry.
 UNLISTED = -1
-
-
-@dataclass(frozen=True, slots=True)
-class Guard:
-    """Loop prevention settings for a bridged topology. None means that a setting is not specified.
-
-    `hops` is the default `max_hops` of links. `visited` is none, broker, or the broker attribute that loop detection
-    records. With `once`, parallel links send only one copy to a broker.
-    """
-
-    split_horizon: Literal["none", "connection", "link"] | None = None
-    hops: int | None = None
-    visited: str | None = None
-    once: bool | None = None
-
-    def over(self, other: Guard) -> Guard:
-        """Return these settings, with those of `other` where they are not specified."""
-        return Guard(
-            other.split_horizon if self.split_horizon is None else self.split_horizon,
-            other.hops if self.hops is None else self.hops,
-            other.visited if self.visited is None else self.visited,
-            other.once if self.once is None else self.once,
-        )
 
 
 class LinkFilter(NamedTuple):
@@ -535,6 +514,8 @@ class Topology:
     is_expanded: bool = False
     #: Whether ``routing.metric`` is ``latency``. The `cost` of each link is then its latency.
     routes_by_latency: bool = False
+    product: str | None = None
+    uplinks: Uplinks = "best"
 
     @property
     def place(self) -> Place:

@@ -152,7 +152,7 @@ def _dominant(units: Sequence[Unit], options: Options) -> int | None:
         return None
     index = sizes.index(max(sizes))
     unit = units[index]
-    if isinstance(unit, str) and not _mentions(unit, options, b"relay", b"config", b"include"):
+    if isinstance(unit, str) and not _mentions(unit, options, b"relay", b"product", b"config", b"include"):
         return None
     return index
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.routed.outcomes import RouteOutcomes
+from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.following import reached_from, walk
@@ -30,6 +30,7 @@ from momlint.tools.view.form import DrawnPath, DrawnScenario, DrawOptions, Pair,
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
+    from momlint.analysers.routed.uplinks.network import UplinkPath
     from momlint.findings import Finding
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
@@ -240,7 +241,7 @@ class _PathTracer:
             self.picture.pairs = [self._pair(outcomes, number) for number in range(len(ends))]
         traced = [(state, colour) for state, colour in enumerate(self.order) if colour >= 0]
         for state, colour in traced[1:]:
-            for number in self._touched(colour):
+            for number in sorted({*self._touched(colour), *outcomes.unsafe_uplinks(colour)}):
                 pair = self.picture.pairs[number]
                 delivery = self._delivery(outcomes, colour, number, pair.usual)
                 if delivery != pair.usual:
@@ -329,6 +330,8 @@ class _PathTracer:
             return PairDelivery(
                 "cut", (self.picture.way(DrawnPath((), (), (), f"no path: {have_failed(down)}", arrives=False)),)
             )
+        if (unsafe := outcomes.unsafe_uplinks(colour).get(number)) is not None:
+            return self._over_uplinks(unsafe.path, outcomes.uplinks.routes.describe(unsafe), outcome)
         taken = walk(overlay, colour, tail, head)
         stops = (*taken.brokers, taken.refused) if taken.refused != NO_HOP else taken.brokers
         cables = tuple(
@@ -340,6 +343,8 @@ class _PathTracer:
             description += f" and {written(outcome.latency_ms)} ms"
         if outcome.overruns:
             description += f", {describe_overruns(outcome.overruns)}"
+        if self.topology.uplinks == "one" and outcomes.uplinks.routes.obstacle(tail, head):
+            description += "; the other uplinks were not checked"
         way = self.picture.way(
             DrawnPath(
                 stops, cables, lines, says=description, arrives=taken.end == "arrived", refused=taken.refused != NO_HOP
@@ -348,11 +353,22 @@ class _PathTracer:
         if outcome.status == "lost":
             return PairDelivery("lost" if head in self._reach(colour, tail) else "cut", (way,))
         if outcome.status == "late":
-            names = dict.fromkeys(overrun.topic for overrun in outcome.overruns)
-            return PairDelivery("late", (way,), tuple(self._topics[name] for name in names if name in self._topics))
+            return self._late(way, outcome)
         before = None if usual is None else self.picture.ways[usual.ways[0]]
         same = before is None or (before.arrives and before.stops == stops)
         return PairDelivery("ok" if same else "moved", (way,))
+
+    def _over_uplinks(self, path: UplinkPath, description: str, outcome: RouteOutcome) -> PairDelivery:
+        """Draw the path over the uplinks that lose or delay a message."""
+        if outcome.overruns:
+            description += f", {describe_overruns(outcome.overruns)}"
+        cables = tuple(arc.link for arc in path.arcs)
+        way = self.picture.way(DrawnPath(path.brokers, cables, (-1,) * len(cables), description, arrives=path.arrives))
+        return self._late(way, outcome) if path.arrives else PairDelivery("lost", (way,))
+
+    def _late(self, way: int, outcome: RouteOutcome) -> PairDelivery:
+        names = dict.fromkeys(overrun.topic for overrun in outcome.overruns)
+        return PairDelivery("late", (way,), tuple(self._topics[name] for name in names if name in self._topics))
 
     def _reach(self, colour: int, source: int) -> set[int]:
         key = (colour, source)

@@ -180,6 +180,9 @@ CASES = {
     "publications.syntax": DEMAND + ", publications: [{at: a, filter: t.x, <<syntax: amqp>>}]",
     "routing": BACK + ", <<routing: {guard: {hops: 1}}>>",
     "routing.protocol": "routing: {protocol: <<relay|tables>>}",
+    "routing.product": "routing: {product: <<mosquitto|zenoh>>}",
+    "routing.uplinks": "brokers: {x: {transit: false}}, links: [[a, b], [b, c], [x, a], [x, c]], "
+    "topics: {t: {publishers: [x], subscribers: [a], max_hops: 1}}, routing: {uplinks: <<best|one>>}",
     "routing.syntax": "topics: {t.x: {publishers: [a], subscribers: [c]}, t.*: {subscribers: [b]}}, "
     "routing: {<<syntax: amqp>>}",
     "routing.guard": "routing: {<<guard: {hops: 1}>>}",

@@ -41,6 +41,10 @@ _GUARD_NAMES: Final = {
     _VISITED_SET: phrase("loop-detection"),
     _DEDUPLICATION: phrase("deduplication"),
 }
+_SPLIT_HORIZON_HELP: Final = (
+    "most brokers send no message back over its own connection: name yours, as in `routing: {product: mosquitto}`, "
+    "or set `guard: {split_horizon: connection}`"
+)
 #: The condition that the verdict assumes if a guard ends a deliberate cycle.
 GUARD_CONDITIONS: Final = {_HOP_LIMIT: "hop-limits", _VISITED_SET: "loop-detection", _DEDUPLICATION: "deduplication"}
 
@@ -103,6 +107,20 @@ class _Cycle:
         """Return whether every hop of the cycle also occurs in the opposite direction."""
         hops = set(zip(self.walk, self.walk[1:], strict=False))
         return all((head, tail) in hops for tail, head in hops)
+
+    @property
+    def lacks_split_horizon(self) -> bool:
+        """Return whether the cycle turns back over one connection, because the topology states no split horizon."""
+        topology = self.relay.topology
+        arcs = [self.relay.arcs[step.arc] for step in self.steps]
+        for arriving, leaving in pairwise([*arcs, arcs[0]]):
+            turns_back = leaving.head == arriving.tail and arriving.came[0] == leaving.connection
+            # Every reader states a guard, so only a topology file can have none, or a two-way link.
+            has_guard = topology.guard is not None or topology.brokers[leaving.tail].guard is not None
+            is_written = arriving.link == leaving.link or not has_guard
+            if turns_back and is_written and self.relay.guards[leaving.tail].split == "none":
+                return True
+        return False
 
     @property
     def between(self) -> str:
@@ -185,6 +203,8 @@ def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draf
         label=f"`{tail}` forwards them to `{head}`",
         data={"topic": cycle.topic, "broker": tail, "to": head},
     )
+    if cycle.lacks_split_horizon:
+        return replace(draft, help=_SPLIT_HORIZON_HELP)
     connections = with_substitutes(outcomes.relay, {name for other in group for name in other.connections})
     # The finding also covers the duplicates that these connections cause for other topics.
     remaining = partial(loop_or_duplicate, outcomes, connections)

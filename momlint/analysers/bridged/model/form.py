@@ -21,8 +21,9 @@ from momlint.analysers.bridged.matching.tokenising import ends_within, has_dolla
 from momlint.analysers.bridged.model.forks import Forks
 from momlint.findings import Place
 from momlint.model.facts.choices import Choice
+from momlint.model.topology.guards import Guard
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.resolved import Broker, Guard, Link, LinkFilter, Topic, Topology
+from momlint.model.topology.resolved import Broker, Link, LinkFilter, Topic, Topology
 
 _NO_GUARD: Final = Guard()
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import partial
 from itertools import chain, product, starmap
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
@@ -53,7 +54,7 @@ def select_failures(
     if count_tolerated(*sizes, tolerate, len(topology.groups)) <= min(routes, most):
         # Nearly every failure lies on some route, so a search would save nothing.
         return SelectedFailures(list(tolerated(*sizes, tolerate, groups_of(topology))), [])
-    search = _Search(model, tolerate)
+    search = FailureSearch(model, tolerate)
     if on_workers is not None:
         distinct = {route for topic in topics for route in product(topic.publishers, topic.subscribers)}
         by_subscriber = sorted(distinct, key=lambda route: route[::-1])
@@ -77,7 +78,7 @@ def route_failures(
     model: BudgetModel, tolerate: Tolerate, routes: Sequence[Route], most: int
 ) -> dict[Route, Collection[Failure]]:
     """Search some routes in advance for `select_failures`, until they have more than `most` failures together."""
-    search = _Search(model, tolerate)
+    search = FailureSearch(model, tolerate)
     selected: set[Failure] = set()
     for failure in chain.from_iterable(starmap(search.of_route, routes)):
         selected.add(failure)
@@ -86,7 +87,7 @@ def route_failures(
     return search.of_finished_route
 
 
-class _Search:
+class FailureSearch:
     """Branches on the elements of a route's shortest paths."""
 
     def __init__(self, model: BudgetModel, tolerate: Tolerate) -> None:
@@ -115,6 +116,18 @@ class _Search:
 
     def of_route(self, publisher: int, subscriber: int) -> Iterator[Failure]:
         """Yield the failures that can change a route, and then remember them."""
+        found = set()
+        for failure in self._branch(partial(self._on_paths, publisher, subscriber)):
+            found.add(failure)
+            yield failure
+        self.of_finished_route[publisher, subscriber] = found
+
+    def changing(self, dependencies: Callable[[Failed], Failed]) -> list[Failed]:
+        """Return the failures that can change a result, in order. `dependencies` says what it needs after a failure."""
+        failures = self.in_order(set(self._branch(dependencies)))
+        return [Failed(frozenset(links), frozenset(brokers)) for links, brokers in failures]
+
+    def _branch(self, dependencies: Callable[[Failed], Failed]) -> Iterator[Failure]:
         found: set[Failure] = {()}
         waiting: list[Failure] = [()]
         while waiting:
@@ -122,29 +135,32 @@ class _Search:
             yield failure
             if len(failure) == self._largest:
                 continue
-            for element in self._on_paths(publisher, subscriber, failure).difference(failure):
+            links, brokers = self._elements.kills(failure)
+            needed = dependencies(Failed(frozenset(links), frozenset(brokers)))
+            for element in self._stopping(needed).difference(failure):
                 larger = tuple(sorted((*failure, element)))
                 if larger not in found and self._rank(larger) is not None:
                     found.add(larger)
                     waiting.append(larger)
-        self.of_finished_route[publisher, subscriber] = found
 
-    def _on_paths(self, publisher: int, subscriber: int, failure: Failure) -> set[int]:
-        """Return the elements that can stop a shortest path of a route after a failure, or move one of its ends."""
-        links, brokers = self._elements.kills(failure)
+    def _on_paths(self, publisher: int, subscriber: int, failed: Failed) -> Failed:
+        """Return the links and brokers on the shortest paths of a route after a failure, including its ends."""
         takeover = self._model.topology.takeover
-        source = server_of(takeover, publisher, "publishers", brokers.__contains__)
-        dest = server_of(takeover, subscriber, "subscribers", brokers.__contains__)
+        source = server_of(takeover, publisher, "publishers", failed.brokers.__contains__)
+        dest = server_of(takeover, subscriber, "subscribers", failed.brokers.__contains__)
         if source is None or dest is None:
-            return set()
+            return Failed()
         if dest not in self._towards:
             self._towards[dest] = Towards(self._model, dest)
-        failed = Failed(frozenset(links), frozenset(brokers))
-        choices = self._towards[dest].choices(source, failed, has_failure=bool(failure))
+        choices = self._towards[dest].choices(source, failed, has_failure=any(failed))
+        return Failed(frozenset(choices.links), frozenset((source, dest, *choices.brokers)))
+
+    def _stopping(self, needed: Failed) -> set[int]:
+        """Return the elements that take down one of some links and brokers."""
         elements: set[int] = set()
-        for link in choices.links:
+        for link in needed.links:
             elements.update(self._stopping_link[link])
-        for broker in (source, dest, *choices.brokers):
+        for broker in needed.brokers:
             elements.update(self._stopping_broker[broker])
         return elements
 

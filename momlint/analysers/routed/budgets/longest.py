@@ -260,7 +260,7 @@ class Towards:
     def choices(self, source: int, failed: Failed, *, has_failure: bool) -> Choices:
         """Follow every choice of a message while `failed` is down. With `has_failure`, other elements may be too."""
         if self._takes_shortest_paths:
-            return self._shortest_choices(source, failed)
+            return self.shortest_choices(source, failed)
         model = self._model
         uses_tables = not (model.replaces_tables and has_failure)
         computes = model.computes_routes and (has_failure or not model.replaces_tables)
@@ -293,7 +293,7 @@ class Towards:
         choices.brokers.update(arc.head for arc in supporting)
         return choices
 
-    def _shortest_choices(self, source: int, failed: Failed) -> Choices:
+    def shortest_choices(self, source: int, failed: Failed) -> Choices:
         """Like `choices`, but faster, if the message always takes a shortest working path."""
         steps: dict[int, list[Arc]] = {self.dest: []}
         arcs: list[Arc] = []

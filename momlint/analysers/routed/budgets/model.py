@@ -55,6 +55,13 @@ class BudgetQuery(NamedTuple):
     dest: int | None = None
 
 
+class UplinkGoal(NamedTuple):
+    """What must hold over each uplink of a topic: one `budget`, or delivery if that is None."""
+
+    topic: int
+    budget: Budget | None = None
+
+
 class Server(NamedTuple):
     """A broker that serves the clients of `home` if it is up and all brokers in `after` are down."""
 

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.routed.query_runner import BEST_UPLINK, UndecidedScope
 from momlint.analysers.temporal.reading import can_check, title
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, Witness
+from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
     from momlint.analysers.temporal.result import SpecTrace
@@ -29,6 +32,11 @@ def find(context: CheckContext) -> Iterator[Draft]:
     from momlint.analysers.temporal.result import SpecFalse
     from momlint.analysers.temporal.vocabulary import names_of
 
+    # A specification is about all pairs of brokers, whatever the topics need.
+    if needs_each_uplink(replace(topology, topics=())):
+        subject = phrase("whether-specifications-hold-on-uplinks")
+        context.ask.leave_undecided(subject, phrase("uplinks-not-followed"), UndecidedScope(advice=BEST_UPLINK))
+        return
     names, steps = names_of(topology), moves(context.declared_overlay)
     for spec in topology.specs:
         result = context.ask.specification(

@@ -58,6 +58,8 @@ def explain(context: CheckContext) -> Iterator[str]:
         yield "no link or broker declares an `availability`, so all are assumed never to fail"
         return
     rows, chances = served(context)
+    if context.needs_each_uplink:
+        yield "edges are assumed to use their best uplink, although the topology has `uplinks: one`"
     if unknown_links or unknown_brokers:
         yield (
             f"{counted(unknown_links, 'link')} and {counted(unknown_brokers, 'broker')} without `availability` are "

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, UndecidedScope
 from momlint.base.phrasing import listed, phrase
+from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
     import numpy as np
@@ -52,6 +53,13 @@ class CheckContext(EngineResults):
         self.settling: ConvergenceCheck | None = None
         #: The twin leaves, if the overlay lacks failures or next hops that budgets need. `budgeted` then adds those.
         self.twins: Twins | None = None
+        #: The highest latency that MOM308 has found for a route with a budget.
+        self.slowest_uplink_ms = 0.0
+
+    @cached_property
+    def needs_each_uplink(self) -> bool:
+        """Return whether some route must hold over several uplinks."""
+        return needs_each_uplink(self.topology)
 
     @cached_property
     def budgeted(self) -> CheckContext:

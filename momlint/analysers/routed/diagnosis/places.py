@@ -64,6 +64,10 @@ class SourceMap:
             return phrase("in-colour", colour=self.colour_name(colour))
         links = np.flatnonzero(self.overlay.failed_link[colour]).tolist()
         brokers = np.flatnonzero(self.overlay.failed_broker[colour]).tolist()
+        return self.when_failed(links, brokers)
+
+    def when_failed(self, links: list[int], brokers: list[int]) -> str:
+        """Like `when`, for a failure without a colour."""
         if not links and not brokers:
             return phrase("nothing-failed")
         return phrase(

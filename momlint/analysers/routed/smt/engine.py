@@ -18,6 +18,7 @@ from momlint.analysers.routed.smt.expected import (
     expected_delivery_seconds,
     expected_distance_seconds,
     expected_run_seconds,
+    expected_uplink_seconds,
 )
 from momlint.analysers.routed.smt.solve import failing
 from momlint.analysers.solving.choose import DEFAULT, has_integers, open_session
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
+    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery, UplinkGoal
     from momlint.analysers.routed.budgets.paths import LengthWitness, LongestPaths
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
@@ -139,6 +140,21 @@ class SmtEngine:
         except GaveUp as reason:
             return QueryUndecided(str(reason))
 
+    def unsafe_uplinks(self, model: BudgetModel, goals: Sequence[UplinkGoal]) -> frozenset[UplinkGoal] | QueryUndecided:
+        """Return the goals that fail over some working uplink in some scenario."""
+        from momlint.analysers.routed.smt.uplinks import is_refuted, queries_of
+
+        if not has_integers(self._solver):
+            return QueryUndecided(phrase("uplinks-need-integers", solver=self._solver))
+        queries, limits = queries_of(model, goals), self._limits()
+        if not self._can_afford(model, len(queries) * expected_uplink_seconds(model.topology)):
+            return QueryUndecided(phrase("search-too-large"))
+        try:
+            refuted = [query for query in queries if is_refuted(model, query, self._solver, limits)]
+        except GaveUp as reason:
+            return QueryUndecided(str(reason))
+        return frozenset(goal for query in refuted for goal in queries[query])
+
     def exceeded_budgets(self, paths: LongestPaths) -> frozenset[Budget] | QueryUndecided:
         """Return the budgets that some path exceeds in some scenario, with ties broken in any way."""
         limits = self._limits()
@@ -197,7 +213,7 @@ class SmtEngine:
         return parts.answer
 
     def _can_afford(self, model: BudgetModel, seconds: float) -> bool:
-        """Return whether to start a search for exceeded budgets that is expected to take so long."""
+        """Return whether to start a search that is expected to take so long."""
         return True
 
     def _check(self, name: str, limits: SolverLimits, **data: object) -> None:

@@ -45,6 +45,7 @@ _PER_CUT = 1e-7
 _PER_SEPARATION, _EASY_SEPARATION = 200e-6, 1_000
 _PER_LOSS, _EASY_LOSS = 600e-6, 150
 _PER_CLIENT = 20e-6
+_EASY_HUBS = 15
 #: Each further simultaneous failure multiplies the time by about this factor.
 _PER_FAILURE = 9
 
@@ -155,6 +156,13 @@ def expected_delivery_seconds(topology: Topology, dests: int) -> float:
     separation = _PER_SEPARATION * size * max(1, searched / _EASY_SEPARATION)
     loss = _PER_LOSS * size * max(1, searched / _EASY_LOSS)
     return _PER_CLIENT * clients + separation + dests * loss
+
+
+def expected_uplink_seconds(topology: Topology) -> float:
+    """Estimate the CPU seconds of one script of `SmtEngine.unsafe_uplinks`. Only the hubs make its search hard."""
+    size = len(topology.brokers) + len(topology.links) + len(topology.colours)
+    hubs = sum(broker.transit for broker in topology.brokers)
+    return _PER_SEPARATION * size * max(1, hubs * _failure_factor(topology) / _EASY_HUBS)
 
 
 def _failure_factor(topology: Topology) -> int:

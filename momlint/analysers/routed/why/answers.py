@@ -5,7 +5,7 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from operator import attrgetter
 from typing import Literal, TypeAlias
@@ -74,6 +74,17 @@ def answer(loaded: LoadedTopology, question: WhyQuery, engine: Engine, seconds: 
     return DeliveryExplanation(
         arrives=False, walk=walk, end=end, lines=_fix_lines(lines, question, fix, names), either=(), way=fixed_path
     )
+
+
+def with_needed_links(
+    loaded: LoadedTopology, question: WhyQuery, result: DeliveryExplanation, links: list[int]
+) -> DeliveryExplanation:
+    """Add the links that the paths over the other uplinks need to the explanation of a delivery."""
+    if not links:
+        return result
+    needed = dict.fromkeys((*result.lines, *map(Lines(loaded, question.topology).link, links)))
+    either = tuple(group for group in result.either if needed.keys().isdisjoint(group))
+    return replace(result, lines=tuple(sorted(needed, key=_order)), either=either)
 
 
 def needed_by_budgets(loaded: LoadedTopology, question: WhyQuery, homes: tuple[int, int]) -> tuple[ConfigLine, ...]:

@@ -39,6 +39,8 @@ class ResolutionContext:
         self.incomplete = set(self.lost).union(*(checked.incomplete for checked in documents))
         self.drafts: list[Draft] = []
         self.section_places: dict[str, Place] = {}
+        #: The ``kind`` entries of brokers without configuration that confirm or contradict the topology's product.
+        self.judged_kinds: set[Place] = set()
         self._locate_sections()
 
     def _locate_sections(self) -> None:
@@ -79,7 +81,7 @@ class ResolutionContext:
 
     def is_routing_unread(self) -> bool:
         """Return whether the routing protocol is unknown, because it is invalid or depends on an unread config file."""
-        unread = (("routing",), ("routing", "protocol"))
+        unread = (("routing",), ("routing", "protocol"), ("routing", "product"))
         if any(draft.place.path in unread for checked in self.documents for draft in checked.drafts):
             return True
         has_protocol = any("routing.protocol" in checked.order for checked in self.documents)

@@ -21,6 +21,7 @@ _ROUTED_ONLY = (
     ("routing", "metric"),
     ("routing", "after_failure"),
     ("routing", "static_rows"),
+    ("routing", "uplinks"),
     ("failures", "recovery"),
     ("failures", "planned"),
 )
@@ -32,7 +33,13 @@ def reject_routed_fields(context: ResolutionContext) -> None:
     """Report routed-only fields in a bridged topology, where they would be silently ignored."""
     for field_name, places in _routed_fields(context).items():
         help_ = "remove the field, or set `routing: {protocol: shortest-path}`"
+        if _names_product(context):
+            help_ = "remove the field, or name a `product` that computes routes"
         _reject_field(context, field_name, phrase("routed-only"), help_, places)
+
+
+def _names_product(context: ResolutionContext) -> bool:
+    return any(model.routing and model.routing.product for _, model in context.models)
 
 
 def _routed_fields(context: ResolutionContext) -> dict[str, list[Place]]:
@@ -95,8 +102,10 @@ def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bo
     """Return what a routed topology can use in place of a bridged-only field."""
     if field_name in ("never of topics", "never_others of topics"):
         advice = "and keep the topic away from these brokers with the custom rule `stays-within`"
-        is_routed = has_routers or _routed_fields(context)
+        is_routed = has_routers or _names_product(context) or _routed_fields(context)
         return advice if is_routed else f"{advice}; or set `routing: {{protocol: relay}}`"
+    if _names_product(context) and not has_routers:
+        return "or name a `product` that relays messages"
     return "and declare the routers' clients under `topics`" if has_routers else "or set `routing: {protocol: relay}`"
 
 

@@ -39,8 +39,9 @@ def _idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: boo
         brokers = []  # Any broker may have a configuration file.
     for number, name, entry in brokers:
         for key in ("kind", "version"):
-            if getattr(entry, key) is not None and not entry.config:
-                yield Place(number, ("brokers", name, key), "key"), phrase("needs-config")
+            place = Place(number, ("brokers", name, key))
+            if getattr(entry, key) is not None and not entry.config and place not in context.judged_kinds:
+                yield place.key, phrase("needs-config")
         if entry.version is not None and entry.config and has_routers:
             yield Place(number, ("brokers", name, "version"), "key"), phrase("routers-have-no-versions")
         if entry.hosts and not may_have_files:

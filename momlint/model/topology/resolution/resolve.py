@@ -26,6 +26,7 @@ from momlint.model.topology.resolution.fields import reject_bridged_fields, reje
 from momlint.model.topology.resolution.idle import report_idle_keys
 from momlint.model.topology.resolution.latency import routes_by_latency, with_latencies_as_costs
 from momlint.model.topology.resolution.links import Links
+from momlint.model.topology.resolution.products import resolve_product
 from momlint.model.topology.resolution.recovery import RecoveryResolver
 from momlint.model.topology.resolution.requirements import (
     reject_idle_takeover,
@@ -78,6 +79,7 @@ class Resolver:
         self,
         *,
         has_routers: bool = False,
+        products: Collection[str] = (),
         inlets: Mapping[tuple[str, str], Inlet] | None = None,
         choices: Mapping[str, Choice] | None = None,
         address_choices: Mapping[str, tuple[AddressChoice, ...]] | None = None,
@@ -92,7 +94,7 @@ class Resolver:
         """Return the topology, or None if it has neither brokers nor a section that can be checked without them.
 
         `has_routers` means that the configuration files of a manifest describe routers. `workloads` names the
-        containers that are no brokers. The other arguments are as in
+        containers that are no brokers, and `products` the products of the files. The other arguments are as in
         `momlint.model.topology.load.LoweredConfiguration`.
         """
         context = self._context
@@ -159,6 +161,7 @@ class Resolver:
 
             groups = [group.members for group in topology.groups]
             topology.clusters = [with_racks(cluster, groups) for cluster in clusters]
+        resolve_product(context, topology, products, self._completing)
         reject_unchecked_forms(context, topology)
         topics.check_simulation(declared_topics, relays=protocol == "relay")
         resolve_bridged(context, brokers, topology, self._completing if self.design and context.is_design else 0)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from momlint.base.phrasing import Phrase, counted, listed, phrase, reworded
 from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.forwarding import is_router
 from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from momlint.model.topology.validation.corrected import corrected, is_unquoted_variable
@@ -296,7 +297,9 @@ class Mistakes:
     def applicable_fields(self, section: str, known: Iterable[str]) -> list[str]:
         """Return the keys of an entry that apply to the routing protocol, if the document alone decides that."""
         protocol = self.node_at(("routing", "protocol"))
-        if isinstance(protocol, ScalarNode) and protocol.text == "relay":
+        product = self.node_at(("routing", "product"))
+        product_relays = isinstance(product, ScalarNode) and not is_router(product.text)
+        if product_relays or (isinstance(protocol, ScalarNode) and protocol.text == "relay"):
             return [key for key in known if key not in ROUTED_KEYS[section]]
         brokers = self.node_at(("brokers",))
         has_config = isinstance(brokers, MappingNode) and any(

@@ -376,6 +376,8 @@ class _Check:
     def removal_in_part(self, path: Path, *, is_extra: bool) -> Path:
         """Choose which invalid part of `failures` or `routing` to drop so that the rest can be checked."""
         part = section_name(f"{path[0]}.{path[1]}")
+        if part in ("routing.product", "routing.uplinks"):
+            self.incomplete("routing.protocol")
         if len(path) == 2 and not is_extra and part != "failures.tolerate":
             self.lose(part)
             return path

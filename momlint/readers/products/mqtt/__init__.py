@@ -4,6 +4,7 @@ This module registers the products. Start with `server`, which holds the setting
 `mosquitto`, a typical reader, and `listeners`, which links the brokers. The `emqx` modules also read NanoMQ.
 """
 
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.protocols import Family
 from momlint.readers.products.product import Product, SuggestedEdit, has, has_line, swap
 
@@ -59,8 +60,8 @@ def _is_emqx(data: bytes) -> bool:
 #: A reader of this family starts with `momlint.readers.products.mqtt.server.add_server`.
 FAMILY = Family(
     "mqtt",
-    "mqtt",
-    {"split_horizon": "connection"},
+    FORWARDING["mosquitto"].syntax,
+    FORWARDING["mosquitto"].guard,
     "mqtt",
     link=f"{__name__}.listeners:link",
     review=f"{__name__}.unknown_topics:review",

@@ -5,6 +5,7 @@ servers. `server` holds the records that both use. `jetstream` models streams, a
 and scripts.
 """
 
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.protocols import Family
 from momlint.readers.products.product import Product, SuggestedEdit, has, has_line, swap
 
@@ -65,8 +66,8 @@ def may_be_config(name: str, data: bytes) -> bool:
 
 _FAMILY = Family(
     "nats",
-    "nats",
-    {"split_horizon": "connection"},
+    FORWARDING["nats"].syntax,
+    FORWARDING["nats"].guard,
     "nats",
     link=f"{__name__}.leaves:link",
     clusters=f"{__name__}.jetstream.clusters:describe",

@@ -4,6 +4,7 @@ This module registers the product. Start with `model`, then `reader`, which buil
 links the routers. `address_space` and `broker_links` model the messages between a router network and brokers.
 """
 
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.protocols import Family, RouterHooks
 from momlint.readers.products.product import Product, has, has_line
 
@@ -24,7 +25,14 @@ _ROUTING = RouterHooks(
     f"{__name__}.grouping:networks",
     f"{__name__}.address_space:bridged_routers",
 )
-_FAMILY = Family("qpid", "amqp", {}, accepts_mqtt=False, link=f"{__name__}.connections:link", routing=_ROUTING)
+_FAMILY = Family(
+    "qpid",
+    FORWARDING["qpid"].syntax,
+    FORWARDING["qpid"].guard,
+    accepts_mqtt=False,
+    link=f"{__name__}.connections:link",
+    routing=_ROUTING,
+)
 QPID = Product(
     kind="qpid",
     title="Qpid Dispatch and Skupper",

@@ -13,6 +13,7 @@ From the lowest layer up:
 
 import re
 
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.protocols import Family
 from momlint.readers.products.product import Product, SuggestedEdit, has, swap
 
@@ -44,8 +45,8 @@ def _detect(data: bytes) -> bool:
 
 _FAMILY = Family(
     "amqp",
-    "amqp",
-    {"visited": "broker"},
+    FORWARDING["rabbitmq"].syntax,
+    FORWARDING["rabbitmq"].guard,
     mqtt_prefix="amq.topic",
     has_queues=True,
     transfers=f"{__name__}.links:transfers",

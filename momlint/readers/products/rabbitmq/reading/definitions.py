@@ -12,6 +12,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.base.versions import parse_version
 from momlint.model.facts.durability import worst
+from momlint.model.facts.forwarding import FEDERATION_HOPS
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
@@ -325,7 +326,7 @@ class _Definitions:
         if not uris:
             refuse(self.broker, name.at, phrase("upstream-without-uri", name=name.text), 'add `"uri": "amqp://<host>"`')
             return
-        hops, hops_at = limit_of(self.broker, value, 1, uris[0].at)
+        hops, hops_at = limit_of(self.broker, value, FEDERATION_HOPS, uris[0].at)
         vhost.upstreams[name.text] = Upstream(
             name=name.text,
             uris=uris,

@@ -1,0 +1,77 @@
+"""Checks a topology file whose product joins leaf nodes to hubs. Those connections must form a tree (MOM206)."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.base.components import DisjointSets
+from momlint.base.phrasing import listed, phrase
+from momlint.base.search import shortest_paths
+from momlint.findings import Draft, RelatedDraft
+from momlint.model.facts.forwarding import FORWARDING
+
+
+@dataclass(slots=True)
+class LeafNodes:
+    """The findings, the connections of the networks that have one, and the conditions that a proof assumes."""
+
+    drafts: list[Draft] = field(default_factory=list)
+    reported: set[str] = field(default_factory=set)
+    assumed: set[str] = field(default_factory=set)
+
+
+def check_leaf_nodes(relay: Relay, *, is_deployed: bool) -> LeafNodes:
+    """Report the first cycle of each connected network. The readers check the leaf nodes of a deployment."""
+    result, product = LeafNodes(), relay.topology.product
+    if is_deployed or product is None or not FORWARDING[product].has_leaf_nodes:
+        return result
+    networks: DisjointSets[int] = DisjointSets()
+    forest: dict[int, list[tuple[Arc, int]]] = defaultdict(list)
+    closing = []
+    for arc in _connections(relay):
+        if networks.root(arc.tail) == networks.root(arc.head):
+            closing.append(arc)
+        else:
+            networks.join(arc.tail, arc.head)
+            forest[arc.tail].append((arc, arc.head))
+            forest[arc.head].append((arc, arc.tail))
+    cyclic = set()
+    for arc in closing:
+        if networks.root(arc.tail) not in cyclic:
+            cyclic.add(networks.root(arc.tail))
+            path = dict(shortest_paths(arc.head, forest.__getitem__))[arc.tail]
+            result.drafts.append(_cycle_draft(relay, arc, path))
+    result.reported = {arc.connection for arc in relay.arcs if networks.root(arc.tail) in cyclic}
+    # A link does not say which end is the leaf node, and a leaf node passes no subscriptions between two hubs.
+    if any(len(neighbours) > 1 for neighbours in forest.values()):
+        result.assumed.add("one-hub")
+    return result
+
+
+def _connections(relay: Relay) -> Iterator[Arc]:
+    """Yield one arc for each connection between two brokers."""
+    seen = set()
+    for arc in relay.arcs:
+        key = arc.connection, frozenset((arc.tail, arc.head))
+        if key not in seen:
+            seen.add(key)
+            yield arc
+
+
+def _cycle_draft(relay: Relay, closing: Arc, path: tuple[Arc, ...]) -> Draft:
+    brokers = sorted({end for arc in path for end in (arc.tail, arc.head)})
+    names = listed([relay.names[broker] for broker in brokers], 6)
+    help_ = "leaf nodes must form a tree: write a cluster as one broker, and a standby hub under `alternatives`"
+    if len(path) == 1:
+        help_ = "give both links the same `connection`, because one leaf connection carries both directions"
+    return Draft(
+        "MOM206",
+        closing.place,
+        phrase("designed-leaf-cycle", brokers=names, product=relay.topology.product),
+        help_,
+        label="closes the cycle",
+        related=[RelatedDraft(arc.place, "this link is part of the cycle") for arc in path],
+    )

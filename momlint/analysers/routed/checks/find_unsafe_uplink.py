@@ -1,0 +1,22 @@
+"""MOM308: report the working uplinks over which a route loses messages or exceeds a budget, with ``uplinks: one``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.findings import Draft
+
+
+def find(context: CheckContext) -> Iterator[Draft]:
+    """Yield one finding for each set of hubs that a failure separates, and one for each exceeded budget."""
+    if not context.needs_each_uplink or not context.cutting.input_complete:
+        return
+    if context.is_whole("routing.tables", "groups", "failures.takeover"):
+        from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
+
+        findings = UplinkFindings(context, context.model)
+        context.slowest_uplink_ms = findings.slowest_ms()
+        findings.record_queries()
+        yield from findings.losses()
+        yield from findings.overruns()

@@ -1,0 +1,167 @@
+"""Turn the results of the search over uplinks into findings (MOM308), and into queries for the solver."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import Final
+
+from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
+from momlint.analysers.routed.diagnosis import subjects
+from momlint.analysers.routed.diagnosis.evidence import EngineResults
+from momlint.analysers.routed.query_runner import BEST_UPLINK, UndecidedScope
+from momlint.analysers.routed.requests import UplinksRequest
+from momlint.analysers.routed.uplinks.network import Attachment, UplinkNetwork
+from momlint.analysers.routed.uplinks.search import Example, Record, Scenario, UplinkSearch
+from momlint.base.components import DisjointSets
+from momlint.base.decimals import written
+from momlint.base.phrasing import counted, listed, phrase
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+
+_KEEPS: Final = "an edge keeps any uplink that works"
+
+
+class UplinkFindings:
+    """The faults of the uplinks of one topology. Creating it runs the search."""
+
+    def __init__(self, context: EngineResults, model: BudgetModel) -> None:
+        self._context = context
+        self._topology = context.topology
+        self._model = model
+        self._network = UplinkNetwork(model)
+        self._results = UplinkSearch(self._network).run()
+        self._exceeded: dict[Budget, list[Record]] = defaultdict(list)
+        for record, example in self._results.longest.items():
+            if example.length > record.limit:
+                self._exceeded[record.budget].append(record)
+
+    def slowest_ms(self) -> float:
+        """Return the highest latency of a path with a budget."""
+        longest = self._results.longest
+        lengths = [longest[record].length for record in longest if record.budget.measure == "latency"]
+        return float(max(lengths, default=0) * self._model.unit)
+
+    def record_queries(self) -> None:
+        """Leave the unchecked topics undecided, and queue the results of the others for the solver."""
+        ask, results = self._context.ask, self._results
+        for reason, topics in results.unchecked.items():
+            names = self._names(topics)
+            subject = phrase("whether-routes-hold-on-uplinks", routes=listed(names) if names else "all brokers")
+            ask.leave_undecided(subject, reason, UndecidedScope(names or None, BEST_UPLINK))
+        # The solver reads the scenarios from the topology, so the search must have covered all of them.
+        if not results.checked or any(colour.incomplete for colour in self._topology.colours):
+            return
+        deliveries = UplinksRequest(self._model, [*map(UplinkGoal, results.checked)], phrase("whether-uplinks-deliver"))
+        ask.confirm(deliveries, frozenset(map(UplinkGoal, results.lost)))
+        checked = set(results.checked)
+        if goals := [UplinkGoal(budget.topic, budget) for budget in self._model.budgets if budget.topic in checked]:
+            exceeded = frozenset(goal for goal in goals if goal.budget in self._exceeded)
+            ask.confirm(UplinksRequest(self._model, goals, phrase("whether-uplinks-meet-budgets")), exceeded)
+
+    def losses(self) -> Iterator[Draft]:
+        """Yield one finding for each set of hubs that share edges and that a scenario separates."""
+        hubs: DisjointSets[int] = DisjointSets()
+        blamed = []
+        for topic, examples in self._results.lost.items():
+            for example in examples:
+                unsafe, safe = self._blamed(example)
+                hubs.join(unsafe.hub, safe.hub)
+                blamed.append((unsafe.hub, topic, example))
+        groups: dict[int, list[tuple[int, Example]]] = defaultdict(list)
+        for hub, topic, example in blamed:
+            groups[hubs.root(hub)].append((topic, example))
+        for group in groups.values():
+            simplest = min(
+                (example for _, example in group), key=lambda example: sum(map(len, example.scenario.failed))
+            )
+            yield self._loss(simplest, {topic for topic, _ in group})
+
+    def _blamed(self, example: Example) -> tuple[Attachment, Attachment]:
+        """Return an uplink of a lost message, and the one of the same edge that delivers it."""
+        first, last, _ = example.path
+        paths = self._network.paths(first.broker, last.broker, example.scenario.failed)
+        arriving = [path for path in paths if path.arrives]
+        for path in arriving:
+            if path.first.hub == first.hub:
+                return last, path.last
+        nearest = min(arriving, key=lambda path: path.last.hub != last.hub)
+        return first, nearest.first
+
+    def _loss(self, example: Example, topics: Iterable[int]) -> Draft:
+        name, path = self._context.name, example.path
+        unsafe, safe = self._blamed(example)
+        source, dest, uses = name(path.first.broker), name(path.last.broker), self._network.describe(path)
+        message = phrase("uplink-loses-message", source=source, dest=dest, uses=uses)
+        if any(example.scenario.failed):
+            when = self._when(example.scenario)
+            message = phrase("uplink-loses-message-after-failure", when=when, source=source, dest=dest, uses=uses)
+        witness = self._witness(example)
+        link = "another path" if safe.hub in self._model.hops[unsafe.hub] else "a link"
+        return Draft(
+            "MOM308",
+            self._place(unsafe),
+            message,
+            label=f"this uplink works, but no path leads from `{name(path.first.hub)}` to `{name(path.last.hub)}`",
+            help=f"{_KEEPS}: add {link} between `{name(unsafe.hub)}` and `{name(safe.hub)}`",
+            data={"broker": name(unsafe.broker), "hub": name(unsafe.hub)},
+            witness=witness,
+            affected=Affected(self._names(topics)) if self._topology.topics else None,
+            related=self._context.colour_defined(witness),
+        )
+
+    def overruns(self) -> Iterator[Draft]:
+        """Yield the worst path of each exceeded budget. Prefer one that needs no tie."""
+        longest = self._results.longest
+        for records in self._exceeded.values():
+            worst = min(records, key=lambda record: (record.any_tie, record.limit - longest[record].length))
+            yield self._overrun(worst, longest[worst])
+
+    def _overrun(self, record: Record, example: Example) -> Draft:
+        budget, witness = record.budget, self._witness(example)
+        topic = self._topology.topics[budget.topic]
+        if budget.measure == "latency":
+            milliseconds = topic.latency_budget(has_failure=any(example.scenario.failed))
+            place, allowed = topic.latency_place, f"{milliseconds:.15g} ms"
+            takes = f"{written(example.length * self._model.unit)} ms"
+        else:
+            place, allowed, takes = topic.hops_place, counted(record.limit, "hop"), counted(example.length, "hop")
+        source, dest, uses = witness.source, witness.destination, self._network.describe(example.path)
+        fields = {"topic": topic.name, "allowed": allowed, "source": source, "dest": dest, "takes": takes, "uses": uses}
+        uplinks = [RelatedDraft(self._place(end), "the path takes this uplink") for end in example.path.choices]
+        draft = Draft(
+            "MOM308",
+            place,
+            phrase("uplink-exceeds-budget", **fields),
+            label=f"exceeded {self._when(example.scenario)}",
+            help=f"{_KEEPS}, whatever its cost: shorten this path, or raise the budget",
+            data={"topic": topic.name, "measure": budget.measure},
+            witness=witness,
+            affected=Affected((topic.name,)),
+            related=[*uplinks, *self._context.colour_defined(witness)],
+            about=[frozenset([subjects.budget(budget.topic, budget.measure)])],
+        )
+        if not record.any_tie:
+            return draft
+        help_ = "raise the `cost` of a link between the hubs of this path, or raise the budget"
+        return replace(draft, message=phrase("uplink-tie-exceeds-budget", **fields), help=help_, warned=True)
+
+    def _names(self, topics: Iterable[int]) -> tuple[str, ...]:
+        declared = self._topology.topics
+        return tuple(declared[topic].name for topic in sorted(topics)) if declared else ()
+
+    def _place(self, attachment: Attachment) -> Place:
+        return self._topology.links[attachment.arcs[0].link].place
+
+    def _when(self, scenario: Scenario) -> str:
+        if scenario.colour is not None:
+            return self._context.when(scenario.colour)
+        return self._context.when_failed(sorted(scenario.failed.links), sorted(scenario.failed.brokers))
+
+    def _witness(self, example: Example) -> Witness:
+        context, (failed, colour) = self._context, example.scenario
+        walk, dest = context.names(example.path.brokers), context.name(example.path.last.broker)
+        if colour is not None:
+            return Witness(context.colour_name(colour), walk[0], dest, walk)
+        links = [self._topology.links[link].id for link in sorted(failed.links)]
+        return Witness(None, walk[0], dest, walk, cut=(*links, *context.names(sorted(failed.brokers))))

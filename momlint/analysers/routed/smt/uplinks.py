@@ -1,0 +1,93 @@
+"""Let an SMT solver search for an uplink that loses a topic's messages or exceeds its budget.
+
+The solver chooses the failure, the route and both uplinks, and derives the paths. The scripts read only the model's
+arcs, and share no code with `momlint.analysers.routed.uplinks`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
+from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of
+from momlint.analysers.solving.choose import open_session
+from momlint.base.rendering import template
+from momlint.model.topology.uplinks import required_topics
+
+if TYPE_CHECKING:
+    from momlint.analysers.solving.limits import SolverLimits
+    from momlint.model.topology.takeover import Role
+
+
+class ScriptEnd(NamedTuple):
+    """A broker at a hub, with the term that it serves clients there. The step between the two adds `length`."""
+
+    broker: int
+    hub: int
+    works: str
+    length: int
+    has_choice: bool
+
+
+class UplinkQuery(NamedTuple):
+    """The homes of a topic's clients, and one of its budgets without the topic's index. None asks for a loss."""
+
+    publishers: tuple[int, ...]
+    subscribers: tuple[int, ...]
+    budget: Budget | None
+
+
+class UplinkScript:
+    """The data of ``uplinks.smt2.j2``."""
+
+    def __init__(self, model: BudgetModel, query: UplinkQuery) -> None:
+        self._model = model
+        self.budget = query.budget
+        self._is_hub = is_hub = [broker.transit for broker in model.topology.brokers]
+        self.scenarios = ScenarioChoice(model, range(len(model.topology.links)), range(len(is_hub)))
+        self.hubs = [broker for broker in range(len(is_hub)) if is_hub[broker]]
+        self.leaving = {
+            hub: [arc for head, arcs in model.hops[hub].items() if is_hub[head] for arc in arcs] for hub in self.hubs
+        }
+        self.direct = [arc for arc in model.arcs if not is_hub[arc.tail] and not is_hub[arc.head]]
+        self.starts = list(self._ends(query.publishers, "publishers"))
+        self.ends = list(self._ends(query.subscribers, "subscribers"))
+
+    def _ends(self, homes: Sequence[int], role: Role) -> Iterator[ScriptEnd]:
+        model = self._model
+        measure = "hops" if self.budget is None else self.budget.measure
+        for server in model.servers_of(homes, role):
+            broker, serves = server.broker, self.scenarios.serves(server)
+            if role == "publishers":
+                start = model.start(measure, broker)
+                steps = [(arc.head, arc) for arcs in model.hops[broker].values() for arc in arcs]
+            else:
+                start, steps = 0, [(arc.tail, arc) for arc in model.arcs_into[broker]]
+            if self._is_hub[broker]:
+                yield ScriptEnd(broker, broker, serves, start, has_choice=False)
+                continue
+            uplinks = [(hub, arc) for hub, arc in steps if self._is_hub[hub]]
+            for hub, arc in uplinks:
+                works = all_of([serves, f"(not {self.scenarios.arc_down(arc)})"])
+                yield ScriptEnd(broker, hub, works, start + arc.length(measure), has_choice=len(uplinks) > 1)
+
+    def text(self) -> str:
+        """Render the script."""
+        return template("uplinks.smt2.j2").render(s=self)
+
+
+def queries_of(model: BudgetModel, goals: Sequence[UplinkGoal]) -> dict[UplinkQuery, list[UplinkGoal]]:
+    """Return the distinct queries, each with the goals that it decides."""
+    topics = required_topics(model.topology)
+    queries: dict[UplinkQuery, list[UplinkGoal]] = {}
+    for goal in goals:
+        topic = topics[goal.topic]
+        budget = None if goal.budget is None else goal.budget._replace(topic=0)
+        queries.setdefault(UplinkQuery(topic.publishers, topic.subscribers, budget), []).append(goal)
+    return queries
+
+
+def is_refuted(model: BudgetModel, query: UplinkQuery, solver: str, limits: SolverLimits) -> bool:
+    """Return whether the solver finds a counterexample. May raise `GaveUp`."""
+    return open_session(solver, UplinkScript(model, query).text(), limits).find() is not None

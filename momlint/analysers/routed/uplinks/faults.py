@@ -1,0 +1,82 @@
+"""Find, in one colour after another, the routes that some working uplink loses or delays beyond a budget.
+
+A route keeps its result from normal operation unless the colour stops one of its links or moves one of its ends.
+A *colour* is a failure scenario.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Failed
+from momlint.analysers.routed.uplinks.routes import UplinkRoute, UplinkRoutes
+from momlint.base.decimals import decimal_of
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.model.topology.resolved import Topic, Topology
+
+
+class UplinkFaults:
+    """The faults of some packed `routes`. `budgeted` holds the topics with a budget, by the position of their route."""
+
+    def __init__(
+        self, topology: Topology, overlay: Overlay, routes: NDArray[np.int64], budgeted: Mapping[int, Sequence[Topic]]
+    ) -> None:
+        self.routes = UplinkRoutes(topology, overlay)
+        self._budgeted = budgeted
+        self._sources, self._dests = overlay.keys.split_pair(routes)
+        self._faulty_normally: set[int] = set()
+        #: The positions of the routes that use each link and each broker in normal operation.
+        self._over_link: dict[int, set[int]] = defaultdict(set)
+        self._over_broker: dict[int, set[int]] = defaultdict(set)
+        for position, (source, dest) in enumerate(zip(self._sources.tolist(), self._dests.tolist(), strict=True)):
+            if self._fault(position, source, dest, NOTHING_FAILED) is not None:
+                self._faulty_normally.add(position)
+            for link in self.routes.links_of(source, dest):
+                self._over_link[link].add(position)
+                self._over_broker[topology.links[link].tail].add(position)
+                self._over_broker[topology.links[link].head].add(position)
+
+    def in_colour(
+        self, colour: int, sources: NDArray[np.int32], dests: NDArray[np.int32], arrives: NDArray[np.bool_]
+    ) -> dict[int, UplinkRoute]:
+        """Return the worst choice of each faulty route that `arrives` over its best uplinks, by its position.
+
+        `sources` and `dests` hold the brokers that serve the ends in the colour.
+        """
+        failed = self.routes.failed(colour)
+        has_moved = (sources != self._sources) | (dests != self._dests)
+        suspects = self._faulty_normally.union(np.flatnonzero(has_moved).tolist())
+        suspects.update(*(self._over_link[link] for link in failed.links))
+        suspects.update(*(self._over_broker[broker] for broker in failed.brokers))
+        faults = {}
+        for position in suspects:
+            if arrives[position] and (
+                fault := self._fault(position, int(sources[position]), int(dests[position]), failed)
+            ):
+                faults[position] = fault
+        return faults
+
+    def _fault(self, position: int, source: int, dest: int, failed: Failed) -> UplinkRoute | None:
+        """Return a lost path, or else one over a budget. The latter has the highest measurements of all paths."""
+        routes = self.routes.between(source, dest, failed)
+        for route in routes:
+            if not route.path.arrives:
+                return route
+        if not routes or position not in self._budgeted:
+            return None
+        slowest, longest = max(routes, key=lambda route: route.latency_ms), max(routes, key=lambda route: route.hops)
+        for topic in self._budgeted[position]:
+            budget = topic.latency_budget(has_failure=any(failed))
+            if budget is not None and slowest.latency_ms > decimal_of(budget):
+                return slowest._replace(hops=longest.hops)
+            if topic.max_hops is not None and longest.hops > topic.max_hops:
+                return longest._replace(latency_ms=slowest.latency_ms)
+        return None

@@ -1,0 +1,229 @@
+"""Search all scenarios for an uplink that loses a topic's messages, and for the longest paths of its budgets.
+
+A thousand edges at ``east`` and a thousand at ``west`` have a million routes, but share one crossing. The search
+therefore divides a topic's ends into *sides*, which have one hub each. For two sides, it lists the scenarios that can
+change their crossing. It looks at single edges only if that crossing is lost, or may set a record.
+
+A route without any working path is no fault here. Other rules report or exempt it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from itertools import product
+from typing import NamedTuple
+
+from momlint.analysers.routed.budgets.failures import FailureSearch
+from momlint.analysers.routed.budgets.longest import Choices
+from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Budget, Failed, Measure
+from momlint.analysers.routed.uplinks.network import Attachment, UplinkNetwork, UplinkPath, first_path, length_of
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.takeover import Role
+from momlint.model.topology.uplinks import required_topics, topics_with_several_uplinks
+
+
+class Scenario(NamedTuple):
+    """A failure, and the index of the colour that declares it."""
+
+    failed: Failed
+    colour: int | None = None
+
+
+class Example(NamedTuple):
+    """A path in a scenario. `length` is in the measure of a budget, and 0 for a lost message."""
+
+    path: UplinkPath
+    scenario: Scenario
+    length: int = 0
+
+
+class Record(NamedTuple):
+    """Identifies the longest path under one `limit` of a budget. With `any_tie`, hubs may break ties in any way."""
+
+    budget: Budget
+    limit: int
+    any_tie: bool
+
+
+@dataclass(slots=True)
+class UplinkResults:
+    """What the search found. Topics are indices into `required_topics`."""
+
+    checked: list[int] = field(default_factory=list)
+    #: The topics that cannot be checked, by the reason.
+    unchecked: dict[str, list[int]] = field(default_factory=dict)
+    #: For each topic, one example for each pair of sides that loses its messages.
+    lost: dict[int, list[Example]] = field(default_factory=dict)
+    longest: dict[Record, Example] = field(default_factory=dict)
+
+
+class _Side(NamedTuple):
+    """What some attachments share. Their brokers serve clients while all brokers in `after` are down."""
+
+    hub: int
+    after: tuple[int, ...]
+    is_choice: bool
+    #: The only broker of the side if it has a link to another edge, or else -1.
+    linked_edge: int
+
+
+class _Crossing(NamedTuple):
+    """The shortest paths between two hubs in some scenarios."""
+
+    choices: Choices
+    scenarios: list[Scenario]
+
+
+class UplinkSearch:
+    """The search of one topology."""
+
+    def __init__(self, network: UplinkNetwork) -> None:
+        self._network = network
+        self._model = model = network.model
+        topology = model.topology
+        self._failures = None if topology.tolerate is None else FailureSearch(model, topology.tolerate)
+        self._declared = [Scenario(NOTHING_FAILED)]
+        for index, colour in enumerate(topology.colours):
+            if colour.has_failures and not colour.incomplete:
+                failed = Failed(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
+                self._declared.append(Scenario(failed, index))
+        self._linked_edges = {edge for ends in network.direct for edge in ends}
+        self._known: dict[tuple[int, int, Failed], list[_Crossing]] = {}
+        self._results = UplinkResults()
+
+    def run(self) -> UplinkResults:
+        """Search every topic that has an end with several uplinks."""
+        topology = self._model.topology
+        topics = required_topics(topology)
+        budgets: dict[int, list[Budget]] = defaultdict(list)
+        for budget in self._model.budgets:
+            budgets[budget.topic].append(budget)
+        for index in topics_with_several_uplinks(topology):
+            if (reason := self._obstacle(topics[index])) is not None:
+                self._results.unchecked.setdefault(reason, []).append(index)
+            else:
+                self._results.checked.append(index)
+                self._search_topic(index, topics[index], budgets[index])
+        return self._results
+
+    def _obstacle(self, topic: Topic) -> str | None:
+        sources = [server.broker for server in self._model.servers_of(topic.publishers, "publishers")]
+        for dest, _, _ in self._model.servers_of(topic.subscribers, "subscribers"):
+            if self._model.leaves_shortest_paths(dest) or dest in self._linked_edges:
+                for source in sources:
+                    if self._network.has_choice(source, dest) and (reason := self._network.obstacle(source, dest)):
+                        return reason
+        return None
+
+    def _search_topic(self, index: int, topic: Topic, budgets: Sequence[Budget]) -> None:
+        senders, receivers = self._sides(topic.publishers, "publishers"), self._sides(topic.subscribers, "subscribers")
+        for (start, firsts), (end, lasts) in product(senders.items(), receivers.items()):
+            if not start.is_choice and not end.is_choice:
+                continue
+            crossings = self._crossings(start, end)
+            if (example := next(self._losses(crossings, firsts, lasts), None)) is not None:
+                self._results.lost.setdefault(index, []).append(example)
+            for budget in budgets:
+                self._measure(budget, crossings, firsts, lasts)
+
+    def _sides(self, homes: Sequence[int], role: Role) -> dict[_Side, list[Attachment]]:
+        sides: dict[_Side, list[Attachment]] = defaultdict(list)
+        for server in self._model.servers_of(homes, role):
+            linked_edge = server.broker if server.broker in self._linked_edges else -1
+            for attachment in self._network.attachments(server.broker, role):
+                sides[_Side(attachment.hub, server.after, attachment.is_choice, linked_edge)].append(attachment)
+        return sides
+
+    def _crossings(self, start: _Side, end: _Side) -> list[_Crossing]:
+        """Return the distinct crossings in the scenarios in which messages travel between two sides."""
+        direct = self._network.direct.get((start.linked_edge, end.linked_edge), ())
+        needed = Failed(frozenset(arc.link for arc in direct), frozenset((*start.after, *end.after)))
+        key = start.hub, end.hub, needed
+        if key not in self._known:
+            scenarios = list(self._declared)
+            if self._failures is not None:
+                scenarios += map(Scenario, self._failures.changing(partial(self._dependencies, *key)))
+            crossings: dict[int, _Crossing] = {}
+            for scenario in scenarios:
+                links, brokers = scenario.failed
+                if needed.links <= links and needed.brokers <= brokers and brokers.isdisjoint((start.hub, end.hub)):
+                    choices = self._network.crossings(start.hub, end.hub, scenario.failed)
+                    crossings.setdefault(id(choices), _Crossing(choices, [])).scenarios.append(scenario)
+            self._known[key] = list(crossings.values())
+        return self._known[key]
+
+    def _dependencies(self, source: int, dest: int, needed: Failed, failed: Failed) -> Failed:
+        """Return the links and brokers to fail next: first the `needed` ones, and then those of the crossing."""
+        if not failed.brokers.isdisjoint((source, dest)):
+            return NOTHING_FAILED
+        missing = Failed(needed.links - failed.links, needed.brokers - failed.brokers)
+        if any(missing):
+            return missing
+        choices = self._network.crossings(source, dest, failed)
+        return Failed(frozenset(choices.links), frozenset(choices.brokers - {dest}))
+
+    def _losses(
+        self, crossings: Sequence[_Crossing], firsts: Sequence[Attachment], lasts: Sequence[Attachment]
+    ) -> Iterator[Example]:
+        """Yield messages that are lost although other uplinks would deliver them."""
+        for choices, scenarios in crossings:
+            if first_path(choices) is not None:
+                continue
+            for scenario in scenarios:
+                failed = scenario.failed
+                ends = self._distinct(firsts, "publishers", failed), self._distinct(lasts, "subscribers", failed)
+                for first, last in product(*ends):
+                    paths = self._network.paths(first.broker, last.broker, failed)
+                    if first.broker != last.broker and any(path.arrives for path in paths):
+                        yield Example(UplinkPath(first, last, None), scenario)
+
+    def _distinct(self, attachments: Sequence[Attachment], role: Role, failed: Failed) -> list[Attachment]:
+        """Return enough working attachments to stand for each set of hubs that their brokers can still use."""
+        by_hubs: dict[frozenset[int], list[Attachment]] = defaultdict(list)
+        for attachment in attachments:
+            hubs = frozenset(other.hub for other in self._network.working(attachment.broker, role, failed))
+            by_hubs[hubs].append(attachment)
+        return [attachment for alike in by_hubs.values() for attachment in _first_two(alike, failed)]
+
+    def _measure(
+        self, budget: Budget, crossings: Sequence[_Crossing], firsts: Sequence[Attachment], lasts: Sequence[Attachment]
+    ) -> None:
+        """Update the records of a budget with the paths between two sides."""
+        measure = budget.measure
+        firsts = sorted(firsts, key=lambda end: -self._model.start(measure, end.broker) - length_of(end.arcs, measure))
+        lasts = sorted(lasts, key=lambda end: -length_of(end.arcs, measure))
+        for (choices, scenarios), any_tie in product(crossings, (False, True)):
+            arcs = choices.longest_path(measure) if any_tie else first_path(choices)
+            if arcs is None:
+                continue
+            bound = self._network.length(UplinkPath(firsts[0], lasts[0], arcs), measure)
+            for scenario in scenarios:
+                limit = budget.failure if any(scenario.failed) else budget.normal
+                if limit is None:
+                    continue
+                record = Record(budget, limit, any_tie)
+                if self._beats(record, bound):
+                    for ends in product(_first_two(firsts, scenario.failed), _first_two(lasts, scenario.failed)):
+                        self._offer(record, UplinkPath(*ends, arcs), scenario, measure)
+
+    def _beats(self, record: Record, length: int) -> bool:
+        return record not in self._results.longest or length > self._results.longest[record].length
+
+    def _offer(self, record: Record, path: UplinkPath, scenario: Scenario, measure: Measure) -> None:
+        length = self._network.length(path, measure)
+        if path.first.broker != path.last.broker and self._beats(record, length):
+            self._results.longest[record] = Example(path, scenario, length)
+
+
+def _first_two(attachments: Sequence[Attachment], failed: Failed) -> list[Attachment]:
+    """Return the first working attachment of two brokers. One of them differs from the other end of any route."""
+    by_broker: dict[int, Attachment] = {}
+    for attachment in attachments:
+        if attachment.works(failed):
+            by_broker.setdefault(attachment.broker, attachment)
+            if len(by_broker) == 2:
+                break
+    return list(by_broker.values())

@@ -1,0 +1,40 @@
+"""States how each product forwards messages. The readers and ``routing.product`` both take these facts from here."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+ProductName: TypeAlias = Literal["mosquitto", "nats", "qpid", "rabbitmq", "zenoh"]
+#: Whether a broker without transit uses its best uplink for each message, or stays with any one that works.
+Uplinks: TypeAlias = Literal["best", "one"]
+
+
+class Forwarding(NamedTuple):
+    """The behaviour of a product's links, in the terms of the ``routing`` section."""
+
+    protocol: Literal["shortest-path", "relay"]
+    syntax: Literal["mqtt", "amqp", "nats"]
+    #: The loop prevention that applies to every link.
+    guard: Mapping[str, object]
+    #: The hop limit of a link that states none.
+    default_hops: int | None = None
+    uplinks: Uplinks = "best"
+    #: Whether each connection joins a leaf node to its hub. The brokers refuse a cycle of those.
+    has_leaf_nodes: bool = False
+
+
+FEDERATION_HOPS: Final = 1
+#: Add a product only if a test confirms its row on real brokers.
+FORWARDING: Final[Mapping[str, Forwarding]] = {
+    "mosquitto": Forwarding("relay", "mqtt", {"split_horizon": "connection"}),
+    "nats": Forwarding("relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True),
+    "qpid": Forwarding("shortest-path", "amqp", {}, uplinks="one"),
+    "rabbitmq": Forwarding("relay", "amqp", {"visited": "broker"}, default_hops=FEDERATION_HOPS),
+    "zenoh": Forwarding("shortest-path", "mqtt", {}, uplinks="one"),
+}
+
+
+def is_router(product: str) -> bool:
+    """Return whether a product computes routes. The products without a row all relay."""
+    return product in FORWARDING and FORWARDING[product].protocol != "relay"

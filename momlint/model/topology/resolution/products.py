@@ -1,0 +1,97 @@
+"""Resolves ``routing.product`` and ``routing.uplinks``, and reports a product that does not fit (MOM206)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.forwarding import FORWARDING, is_router
+from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+from momlint.model.topology.resolved import Topology
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import BrokerEntry, RoutingEntry
+
+
+def resolve_product(context: ResolutionContext, topology: Topology, deployed: Collection[str], written: int) -> None:
+    """Set the product and the uplinks of a topology.
+
+    `deployed` holds the products of the configuration files. The documents from number `written` on come from those.
+    """
+    for place, routing in _stating(context, "product", written):
+        product = topology.product = str(routing.product)
+        topology.uplinks = FORWARDING[product].uplinks
+        if deployed and topology.links and product not in deployed and place.document < written:
+            message = phrase("product-not-deployed", product=product)
+            context.drafts.append(Draft("MOM206", place, message, "correct or remove `product`"))
+        elif not deployed and not context.is_routing_unread() and not _has_protocol(product, topology):
+            help_ = "remove `protocol`, because `product` supplies it"
+            context.drafts.append(Draft("MOM206", place, _other_protocol(product, topology), help_))
+    for _, routing in _stating(context, "uplinks", written):
+        topology.uplinks = routing.uplinks or topology.uplinks
+    if not deployed and not context.is_routing_unread():
+        _report_kinds(context, topology)
+
+
+def _stating(context: ResolutionContext, key: str, written: int) -> list[tuple[Place, RoutingEntry]]:
+    """Return the ``routing`` sections that have a key, each with the key's place. Report and omit a repeated one."""
+    sections: list[tuple[Place, RoutingEntry]] = []
+    for number, model in context.models:
+        if model.routing is None or getattr(model.routing, key) is None:
+            continue
+        place = Place(number, ("routing", key))
+        if sections and number < written:
+            context.report_duplicate(f"`routing.{key}`", place.key, sections[0][0].key)
+        else:
+            sections.append((place, model.routing))
+    return sections
+
+
+def _has_protocol(product: str, topology: Topology) -> bool:
+    return is_router(product) == (topology.protocol != "relay")
+
+
+def _other_protocol(product: str, topology: Topology) -> str:
+    if is_router(product):
+        return phrase("product-does-not-relay", product=product)
+    return phrase("product-does-not-route", product=product, protocol=topology.protocol)
+
+
+def _contradicts(entry: BrokerEntry, topology: Topology) -> bool:
+    """Return whether the ``kind`` of a broker without configuration forwards otherwise than the topology says."""
+    if entry.kind is None or entry.config or entry.external:
+        return False
+    if not _has_protocol(entry.kind, topology):
+        return True
+    if topology.product is None or entry.kind not in FORWARDING or entry.guard is not None:
+        return False
+    return FORWARDING[entry.kind].guard != FORWARDING[topology.product].guard
+
+
+def _report_kinds(context: ResolutionContext, topology: Topology) -> None:
+    """Warn once of each ``kind`` that contradicts the topology. Released files have such brokers, and pass."""
+    uses: dict[str, list[Place]] = {}
+    for number, model in context.models:
+        for name, entry in (model.brokers or {}).items():
+            if entry is None or entry.kind is None:
+                continue
+            place = Place(number, ("brokers", name, "kind"))
+            if entry.kind == topology.product:
+                context.judged_kinds.add(place)
+            elif _contradicts(entry, topology):
+                uses.setdefault(entry.kind, []).append(place)
+    for kind, places in uses.items():
+        first, *others = context.distinct(places)
+        message, help_ = _other_protocol(kind, topology), f"set `routing: {{product: {kind}}}`"
+        if _has_protocol(kind, topology):
+            message = phrase("kind-of-other-product", kind=kind, product=topology.product)
+            help_ = "correct `kind` or `product`, or give this broker its own `guard`"
+        elif kind not in FORWARDING:
+            help_ = f"set `routing: {{protocol: relay}}` and a `guard`, because `product` does not cover `{kind}`"
+        elif topology.product is None and "routing.protocol" in context.section_places:
+            help_ += " in place of `protocol`"
+        related = [RelatedDraft(place, "also used here") for place in others[:MAX_RELATED]]
+        context.drafts.append(Draft("MOM206", first, message, help_, related=related, warned=True))
+        context.judged_kinds.update(places)

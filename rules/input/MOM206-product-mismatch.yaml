@@ -1,0 +1,27 @@
+code: MOM206
+id: product-mismatch
+title: The product cannot run the topology as written
+severity: error
+since: "0.6.0"
+verdict:
+  fault: product mismatch
+  faults: product mismatches
+  doubts: all
+why: >-
+  A proof holds only for brokers that forward as the topology says. Mosquitto, NATS and RabbitMQ relay messages and
+  compute no routes. Qpid and Zenoh route them. NATS also closes any leaf connection that completes a cycle, whatever
+  its filters are. A contradiction in a broker's `kind` is a warning, but it withholds the proof too.
+remedy: >-
+  Name the product in `routing.product`, and omit `routing.protocol`. For NATS, remove links until they form a tree.
+mend: >-
+  No automatic fix: momlint cannot know which product or links you will run.
+bad: |
+  momlint: 1
+  brokers: [mill, silo, office]
+  links: [[mill, silo], [silo, office], [office, mill]]
+  routing: {product: nats}
+good: |
+  momlint: 1
+  brokers: [mill, silo, office]
+  links: [[mill, silo], [silo, office]]
+  routing: {product: nats}

@@ -1,0 +1,167 @@
+"""Tests `uplinks: one` in both engines, and in each command that judges a route."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import momlint
+from momlint.analysers.routed.uplinks.search import UplinkSearch
+from tests.analysers.routed.uplinks.designs import faults, irregular_design, scenarios
+from tests.support.budget import examples
+from tests.support.repositories import check, codes, run, verdict, write
+
+pytestmark = pytest.mark.usefixtures("repository")
+
+APART = """\
+momlint: 1
+brokers: {office: , east: , west: , mill: {transit: false}}
+routing: {product: zenoh}
+topics:
+  flour: {publishers: [office], subscribers: [mill]}
+failures: {tolerate: single-link}
+links:
+  - {between: [office, east], latency_ms: 5}
+  - {between: [office, west], latency_ms: 5}
+  - {between: [mill, east], latency_ms: 1}
+  - {between: [mill, west], latency_ms: 20, cost: 3}
+"""
+LINKED = APART + "  - {between: [east, west], latency_ms: 2}\n"
+SLOW = LINKED.replace("[mill]}", "[mill], max_latency_ms: {normal: 10}}")
+ROUTE = ("topology.yaml", "--from", "office", "--to", "mill")
+
+
+def checked(text):
+    write({"topology.yaml": text})
+    return check("topology.yaml")
+
+
+def test_a_hub_that_a_failure_cuts_off_keeps_its_edges():
+    (finding,) = checked(APART).findings
+    assert (finding.code, finding.witness.cut) == ("MOM308", ("office--east",))
+    assert finding.help.endswith("add a link between `east` and `west`")
+    assert verdict(checked(LINKED)).startswith("Proved")
+
+
+def test_the_best_uplink_is_a_named_assumption():
+    assert "best-uplink" in dict(checked(APART.replace("zenoh", "zenoh, uplinks: best")).verdict.assumptions)
+    assert "best-uplink" not in dict(checked(LINKED).verdict.assumptions)
+
+
+def test_a_budget_holds_over_the_dearer_uplink():
+    (finding,) = checked(SLOW).findings
+    assert finding.message.endswith("takes 25 ms if `mill` uses its uplink `mill--west`")
+    assert checked(SLOW.replace("{normal: 10}", "30")).proof.slowest_ms == 27
+
+
+def test_one_exceeded_budget_is_one_finding():
+    assert codes(checked(SLOW.replace(", cost: 3", ""))) == ["MOM308 error"]
+    assert codes(checked(SLOW.replace("normal: 10", "normal: 3"))) == ["MOM601 error"]
+
+
+def test_a_fleet_without_topics_gets_one_finding():
+    fleet = APART.replace("mill: {", '"mill-{n}": {for_each: {n: 1..9}, ').replace("[mill,", '["mill-*",')
+    without_topics = fleet.replace("topics:\n  flour: {publishers: [office], subscribers: [mill]}\n", "")
+    assert codes(checked(without_topics)).count("MOM308 error") == 1
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        LINKED.replace("zenoh", "zenoh, static_rows: withdraw, tables: {east: {mill: [mill]}}"),
+        LINKED + "specs: [{ctl: AF (loc = dest)}]\n",
+    ],
+    ids=["tables", "specs"],
+)
+def test_an_unchecked_combination_gets_no_proof(text):
+    report = checked(text)
+    assert [finding.code for finding in report.findings if "uplinks: best" in finding.help] == ["MOM901"]
+    assert not verdict(report).startswith("Proved")
+
+
+@pytest.mark.parametrize("option", ["--ignore=MOM308", "--select=MOM303,MOM502,MOM503"])
+def test_a_proof_needs_the_rule(option):
+    write({"topology.yaml": APART})
+    assert "Proved" not in run("check", option)[1]
+
+
+@pytest.mark.parametrize("command", ["trace", "why"])
+def test_a_query_follows_each_uplink(command):
+    write({"topology.yaml": APART})
+    code, text = run(command, *ROUTE, "--fail", "office--east", "--format", "json")
+    choices = {choice["links"][0]: choice["arrives"] for choice in json.loads(text)["uplinks"]}
+    assert (code, json.loads(text)["arrives"], choices) == (1, False, {"mill--east": False, "mill--west": True})
+    assert run(command, *ROUTE)[0] == 0
+
+
+def test_a_traced_topic_follows_each_uplink():
+    write({"topology.yaml": APART})
+    code, text = run("trace", *ROUTE[:3], "--topic", "flour", "--fail", "office--east")
+    assert (code, text.splitlines()[-1]) == (1, "arrived at 0 of 1 subscriber")
+
+
+def test_why_needs_the_links_behind_each_hub_and_judges_budgets():
+    write({"topology.yaml": APART})
+    assert "Delivery depends on 2 lines" in run("why", *ROUTE)[1]
+    write({"topology.yaml": SLOW})
+    assert "Over its worst uplinks, it takes 25 ms" in run("why", *ROUTE)[1]
+
+
+def test_diff_reports_the_removed_link_between_the_hubs():
+    write({"old.yaml": LINKED, "new.yaml": APART})
+    code, text = run("diff", "old.yaml", "new.yaml")
+    assert code == 1
+    assert "lost if `mill` uses its uplink `mill--east`" in text
+
+
+@pytest.mark.slow
+def test_the_diagram_shows_the_lost_route():
+    write({"topology.yaml": APART})
+    run("view", "topology.yaml", "--output", "page.html")
+    assert "lost, because no path leads from office to west" in Path("page.html").read_text()
+
+
+@pytest.mark.slow
+def test_certificates_models_and_plans_say_what_they_omit(capsys):
+    write({"topology.yaml": LINKED})
+    _, text = run("check", "topology.yaml", "--certificate", "proof.json")
+    assert "not `uplinks: one`" in text + capsys.readouterr().err
+    assert "uplinks" in run("render", "topology.yaml", "--to", "smt2")[1].splitlines()[1]
+    assert run("plan", "topology.yaml", "--in-place")[0] == 0
+    assert "cannot prove it with `uplinks: one`" in capsys.readouterr().err
+    assert [run("check", "topology.yaml")[0], run("trace", *ROUTE)[0], run("why", *ROUTE)[0]] == [3, 3, 3]
+
+
+@pytest.mark.slow
+def test_workers_give_the_same_report():
+    write({"topology.yaml": APART})
+    assert run("check", "--no-cache", "--runner", "processes", "--jobs", "2") == run("check", "--no-cache")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("text", [APART, SLOW], ids=["loss", "budget"])
+def test_the_solver_notices_a_search_that_finds_nothing(text, monkeypatch):
+    monkeypatch.setattr(UplinkSearch, "_crossings", lambda *_: [])
+    assert codes(momlint.check_text(text)) == ["MOM902 error"]
+
+
+@pytest.mark.slow
+def test_both_engines_agree_with_the_oracle():
+    seen = set()
+    for seed in range(examples(150)):
+        design = irregular_design(seed)
+        expected = set()
+        for name, topic in design["topics"].items():
+            for failed in scenarios(design):
+                expected.update((name, fault) for fault in faults(design, topic, failed))
+        found = set()
+        for finding in momlint.check_text(json.dumps(design, indent=1)).findings:
+            assert finding.code not in ("MOM102", "MOM901", "MOM902"), (seed, finding.message)
+            if finding.code in ("MOM308", "MOM601", "MOM602", "MOM604"):
+                fault = "lost" if "hub" in finding.data else "late"
+                found.update((name, fault) for name in finding.affected.topics)
+                seen.add((finding.code, fault))
+        assert found == expected, seed
+    assert seen >= {("MOM308", "lost"), ("MOM308", "late")}
