@@ -35,6 +35,7 @@ nav:
   - Topology files:
       - Build an estate: guides/build-an-estate.md
       - The language: reference/topology-files.md
+      - Products and uplinks: reference/products-in-designs.md
       - Rows and CSV files: reference/rows.md
       - Check routes: routed/check-routes.md
       - Plan recovery tables: routed/plan-recovery-tables.md

@@ -17,6 +17,8 @@ from momlint.analysers.routed.overlay.following import cheapest_live_arcs, entri
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.analysers.routed.query_runner import QueryRunner
+from momlint.analysers.routed.uplinks.routes import UplinkRoutes
+from momlint.analysers.routed.walk_ends import served_ends
 from momlint.run.workers.inventory_rows import PairRow
 
 if TYPE_CHECKING:
@@ -63,7 +65,28 @@ def pair_rows(file: str, topology: Topology) -> list[PairRow]:
                 protected=bool(protected[index]),
             )
         )
-    return pairs
+    return _over_each_uplink(context, pairs, intact) if context.needs_each_uplink else pairs
+
+
+def _over_each_uplink(context: CheckContext, rows: list[PairRow], intact: int) -> list[PairRow]:
+    """Correct what the rows say about delivery, protection and the worst latency for ``uplinks: one``."""
+    topology, overlay = context.topology, context.overlay
+    uplinks = UplinkRoutes(topology, overlay)
+    failures = [uplinks.failed(colour) for colour in range(overlay.colours)]
+    corrected = []
+    for best, source, dest in zip(rows, overlay.pair_source.tolist(), overlay.pair_dest.tolist(), strict=True):
+        row = best._replace(protected=best.protected and uplinks.survives_single_failures(source, dest))
+        for colour, failed in enumerate(failures):
+            start, goal, _ = served_ends(topology, overlay, colour, source, dest)
+            for route in uplinks.between(start, goal, failed):
+                if route.path.arrives and float(route.latency_ms) > (row.worst_latency_ms or 0):
+                    row = row._replace(
+                        worst_latency_ms=float(route.latency_ms), worst_colour=context.colour_name(colour)
+                    )
+                elif not route.path.arrives and colour == intact:
+                    row = row._replace(arrives=False, hops=None, latency_ms=None, links=())
+        corrected.append(row)
+    return corrected
 
 
 def _in_colour(timings: Timings, colour: int) -> tuple[NDArray[np.int32], NDArray[Any]]:

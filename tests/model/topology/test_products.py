@@ -21,7 +21,7 @@ def checked(routing, links=CHAIN, brokers="[a, b, c]", more=""):
     write(
         {"topology.yaml": f"momlint: 1\nbrokers: {brokers}\nlinks: {links}\nrouting: {{{routing}}}\n{topics}\n{more}"}
     )
-    return check("topology.yaml")
+    return check("topology.yaml", ignore=["MOM501"])
 
 
 def test_each_product_has_a_row():

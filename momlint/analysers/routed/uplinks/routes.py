@@ -74,6 +74,16 @@ class UplinkRoutes:
                 needed.append(link)
         return needed
 
+    def survives_single_failures(self, source: int, dest: int) -> bool:
+        """Return whether each working uplink is known to deliver after any one link, broker or group fails."""
+        failures = [Failed(frozenset(group.links), frozenset(group.brokers)) for group in self._topology.groups]
+        for index in self.links_of(source, dest):
+            link = self._topology.links[index]
+            failures.append(Failed(links=frozenset([index])))
+            failures += (Failed(brokers=frozenset([end])) for end in (link.tail, link.head))
+        routes = (route for failed in (NOTHING_FAILED, *failures) for route in self.between(source, dest, failed))
+        return self.obstacle(source, dest) is None and all(route.path.arrives for route in routes)
+
     def names(self, route: UplinkRoute) -> tuple[str, ...]:
         """Return the ids of the brokers that a message visits."""
         return tuple(self._topology.brokers[broker].id for broker in route.path.brokers)

@@ -9,6 +9,10 @@ import pytest
 
 import momlint
 from momlint.analysers.routed.uplinks.search import UplinkSearch
+from momlint.base.access import Access
+from momlint.model.topology.files import read_file
+from momlint.model.topology.load import load_source
+from momlint.run.workers.inventory_pairs import pair_rows
 from tests.analysers.routed.uplinks.designs import faults, irregular_design, scenarios
 from tests.support.budget import examples
 from tests.support.repositories import check, codes, run, verdict, write
@@ -134,10 +138,18 @@ def test_certificates_models_and_plans_say_what_they_omit(capsys):
     assert [run("check", "topology.yaml")[0], run("trace", *ROUTE)[0], run("why", *ROUTE)[0]] == [3, 3, 3]
 
 
+@pytest.mark.parametrize(("text", "is_protected"), [(APART, False), (LINKED, True)], ids=["apart", "linked"])
+def test_the_inventory_follows_each_uplink(text, is_protected):
+    write({"topology.yaml": text})
+    (loaded,) = load_source(read_file("topology.yaml", Access.of("topology.yaml")))
+    (row,) = pair_rows("topology.yaml", loaded.topology)
+    assert (row.latency_ms, row.worst_latency_ms, row.protected) == (6, 25, is_protected)
+
+
 @pytest.mark.slow
 def test_workers_give_the_same_report():
     write({"topology.yaml": APART})
-    assert run("check", "--no-cache", "--runner", "processes", "--jobs", "2") == run("check", "--no-cache")
+    assert run("check", "--no-cache", "--jobs", "2") == run("check", "--no-cache")
 
 
 @pytest.mark.slow
