@@ -8,7 +8,6 @@ import subprocess
 import time
 from collections.abc import Mapping, Sequence
 from functools import cache
-from itertools import product
 from pathlib import Path
 
 import nats
@@ -46,18 +45,14 @@ def observe(
     *,
     links: int,
     quiet_seconds: float = 0.5,
-    subscribed: Sequence[tuple[str, str]] | None = None,
 ) -> Seen:
     """Publish (server, subject) messages and count copies until none arrives for `quiet_seconds`.
 
     `files` and `ports` come from `on_loopback`. `links` is the number of routes, leaf nodes and gateway directions to
-    wait for. `subscribed` holds (server, subject) pairs. By default, every server subscribes to every message.
+    wait for.
     """
     server = program("nats-server")
     seen = Seen()
-    if subscribed is None:
-        words = dict.fromkeys(subject.split(".")[0] for _, subject in messages)
-        subscribed = [(name, word + rest) for name, word, rest in product(ports, words, ("", ".>"))]
     with running([server, "-D", "-c"], files, ports, folder) as logs:
         until = time.monotonic() + stretched(20)
         while True:
@@ -72,16 +67,12 @@ def observe(
             if time.monotonic() > until:
                 raise AssertionError(f"{up} of {2 * links} ends come up: {text[-3000:]}")
             time.sleep(0.05)
-        asyncio.run(_watch(ports, messages, subscribed, stretched(quiet_seconds), seen))
+        asyncio.run(_watch(ports, messages, stretched(quiet_seconds), seen))
     return seen
 
 
 async def _watch(
-    ports: Mapping[str, int],
-    messages: Sequence[tuple[str, str]],
-    subscribed: Sequence[tuple[str, str]],
-    quiet_seconds: float,
-    seen: Seen,
+    ports: Mapping[str, int], messages: Sequence[tuple[str, str]], quiet_seconds: float, seen: Seen
 ) -> None:
     latest = time.monotonic()
     clients = {}
@@ -94,9 +85,9 @@ async def _watch(
             seen.copies[publisher, subject, name, message.subject] += 1  # type: ignore[attr-defined]
             latest = time.monotonic()
 
-        for server, subject in subscribed:
-            if server == name:
-                await client.subscribe(subject, cb=arrived)
+        for subject in dict.fromkeys(subject.split(".")[0] for _, subject in messages):
+            await client.subscribe(subject, cb=arrived)
+            await client.subscribe(f"{subject}.>", cb=arrived)
         await client.flush()
     # Wait for the subscriptions to propagate.
     await asyncio.sleep(stretched(1.0))

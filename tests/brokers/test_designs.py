@@ -5,17 +5,21 @@ Each topic has one subscriber, so that no other subscription draws its messages 
 
 from __future__ import annotations
 
+import asyncio
 import json
 import random
 import time
 from collections import Counter
+from contextlib import ExitStack
 from itertools import combinations, permutations
 from typing import NamedTuple
 
 import pytest
+from nats import connect
 
 import momlint
 from tests.brokers import mosquitto, nats
+from tests.brokers.processes import program, running
 from tests.support.budget import ALL
 from tests.support.timing import HANG_SECONDS, stretched
 
@@ -96,12 +100,32 @@ def test_nats(seed, tmp_path):
     for name in BROKERS:
         leaves = f'leafnodes {{\n  listen: "0.0.0.0:7422"\n  remotes: {json.dumps(remotes[name])}\n}}\n'
         files[name] = f'server_name: {name}\nlisten: "0.0.0.0:4222"\n{leaves}'
-    subscribed = [(target, topic) for topic, (_, target) in design.routes.items()]
-    local = nats.on_loopback(files)
-    seen = nats.observe(*local, design.messages, tmp_path, links=len(design.links), subscribed=subscribed)
-    is_refused = any("Loop detected" in log.read_text() for log in tmp_path.glob("*.log"))
-    assert design.codes & {"MOM206", "MOM801"} == ({"MOM206"} if is_refused else set())
-    assert design.proved == (set() if is_refused else {topic for _, topic, _, _ in seen.copies})
+    files, ports = nats.on_loopback(files)
+    with ExitStack() as stack:
+        for name in BROKERS:  # Each hub starts before its leaf nodes.
+            stack.enter_context(
+                running([program("nats-server"), "-c"], {name: files[name]}, {name: ports[name]}, tmp_path)
+            )
+        delivered = asyncio.run(delivered_by_nats(design, ports, tmp_path))
+    assert design.codes & {"MOM206", "MOM801"} == ({"MOM206"} if delivered is None else set())
+    assert design.proved == (delivered or set())
+
+
+async def delivered_by_nats(design, ports, folder):
+    """Return the subjects that arrive, or None if a server detects a cycle. Wait for what momlint predicts."""
+    clients = {name: await connect(f"nats://127.0.0.1:{port}") for name, port in ports.items()}
+    subscriptions = {topic: await clients[target].subscribe(topic) for topic, (_, target) in design.routes.items()}
+    for attempt in range(100):
+        for source, topic in design.messages:
+            await clients[source].publish(topic)
+        await asyncio.sleep(0.2)
+        delivered = {topic for topic, subscription in subscriptions.items() if subscription.delivered}
+        is_refused = any("Loop detected" in log.read_text() for log in folder.glob("*.log"))
+        if is_refused or (attempt > 3 and design.proved and design.proved <= delivered):
+            break
+    for client in clients.values():
+        await client.close()
+    return None if is_refused else delivered
 
 
 def federation(design, queue):

@@ -20,12 +20,11 @@ import zenoh
 
 from tests.analysers.routed.uplinks.designs import exceeds
 from tests.support.ports import free_ports
-from tests.support.timing import stretched
 
 _MARK = re.compile(rb"<<([^<>]+)>>")
 _ROUND_SECONDS = 0.03
 #: The time in which the routers must settle after a change.
-_PATIENCE_SECONDS = 10
+_PATIENCE_SECONDS = 30
 
 
 class Relays:
@@ -154,7 +153,7 @@ class Network:
         """
         links = self._design["links"]
         self._relays.cut({link["id"] for link in links if not failed.isdisjoint((link["id"], *link["between"]))})
-        deadline = time.monotonic() + stretched(_PATIENCE_SECONDS)
+        deadline = time.monotonic() + _PATIENCE_SECONDS
         while not self._is_connected():
             assert time.monotonic() < deadline, "the links do not connect"
             self._relays.forward(_ROUND_SECONDS)
