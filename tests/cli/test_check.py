@@ -73,7 +73,10 @@ def test_a_good_topology(run: Run) -> None:
     assert lines[0] == "No findings in 1 file."
     assert lines[1] == "Checked 1 deployment: 3 brokers, 3 links."
     assert lines[2] == "Proved: 2 publisher-to-subscriber routes (1 topic) deliver."
-    assert lines[3:] == ["  Scope: normal operation.", "  z3 confirmed the result."]
+    assert lines[3:] == [
+        "  Scope: normal operation.",
+        "  Assumed: brokers take shortest paths. z3 confirmed the result. See `--verbose`.",
+    ]
     assert ran.err == ""
 
 

@@ -78,7 +78,7 @@ def test_the_installed_program(momlint: Path, tmp_path: Path) -> None:
     # The solver's templates come from the wheel as well.
     verdict = verdict_in(done(momlint, "check", cwd=tmp_path))
     assert verdict.startswith("Proved: ")
-    assert verdict.endswith("z3 confirmed the result.")
+    assert "z3 confirmed the result." in verdict
     assert "(check-sat)" in done(momlint, "render", "--to", "smt2", "topology.yaml", cwd=tmp_path)
 
     bad = (CHECKOUT / "examples" / "six-brokers" / "misrouted.yaml").read_text(encoding="utf-8")

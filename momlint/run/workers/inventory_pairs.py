@@ -5,6 +5,7 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -75,16 +76,16 @@ def _over_each_uplink(context: CheckContext, rows: list[PairRow], intact: int) -
     failures = [uplinks.failed(colour) for colour in range(overlay.colours)]
     corrected = []
     for best, source, dest in zip(rows, overlay.pair_source.tolist(), overlay.pair_dest.tolist(), strict=True):
-        row = best._replace(protected=best.protected and uplinks.survives_single_failures(source, dest))
+        row = replace(best, protected=best.protected and uplinks.survives_single_failures(source, dest))
         for colour, failed in enumerate(failures):
             start, goal, _ = served_ends(topology, overlay, colour, source, dest)
             for route in uplinks.between(start, goal, failed):
                 if route.path.arrives and float(route.latency_ms) > (row.worst_latency_ms or 0):
-                    row = row._replace(
-                        worst_latency_ms=float(route.latency_ms), worst_colour=context.colour_name(colour)
+                    row = replace(
+                        row, worst_latency_ms=float(route.latency_ms), worst_colour=context.colour_name(colour)
                     )
                 elif not route.path.arrives and colour == intact:
-                    row = row._replace(arrives=False, hops=None, latency_ms=None, links=())
+                    row = replace(row, arrives=False, hops=None, latency_ms=None, links=())
         corrected.append(row)
     return corrected
 

@@ -65,6 +65,8 @@ class UplinkFindings:
         blamed = []
         for topic, examples in self._results.lost.items():
             for example in examples:
+                if not self._topology.topics and not any(example.scenario.failed):
+                    continue  # The two hubs need a path too, so MOM301 reports the same mistake.
                 unsafe, safe = self._blamed(example)
                 hubs.join(unsafe.hub, safe.hub)
                 blamed.append((unsafe.hub, topic, example))

@@ -80,7 +80,7 @@ BUGS = {
         (find_failure_not_tolerated, "_failures_of_whole_hops", lambda *_: []),
     ),
     "all leaves are twins": (LEAVES, (twins, "twins_of", lambda _: twins.Twins({2: 2, 3: 2}, {2: 2}, {3}))),
-    "budgets need no failures": (LEAVES, (failures._Search, "_on_paths", lambda *_: set())),
+    "budgets need no failures": (LEAVES, (failures.FailureSearch, "_stopping", lambda *_: set())),
     "every broker is a leaf": (
         TIED,
         (model, "stubs_of", lambda topology: [True] * len(topology.brokers)),

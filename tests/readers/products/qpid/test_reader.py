@@ -125,7 +125,7 @@ def test_openshift_template_with_a_mesh(tmp_path: Path) -> None:
     ("hub", "expected"),
     [
         (A, {502}),
-        (A.replace("role: edge", "role: edge\nfailoverUrls: amqp://b:45672"), set()),
+        (A.replace("role: edge", "role: edge\nfailoverUrls: amqp://b:45672"), {308}),  # `b` has one link to `a`.
         (A + section("address", prefix="orders", waypoint="yes"), {502, 816}),
         (A + section("address", prefix="order", waypoint="yes"), {502}),
     ],
