@@ -249,7 +249,7 @@
   }
 
   // A link without a latency takes no time, which would make a budget hold by mistake.
-  const hasLatencies = () => now().estate.kind === "routed" && now().estate.links.some((one) => one.latency);
+  const hasLatencies = () => ["routed", "relayed"].includes(now().estate.kind) && now().estate.links.some((one) => one.latency);
 
   function askForLatency(from, to) {
     const form = $("add-link");
@@ -327,7 +327,8 @@
     name: name.value,
     publishers: many(publishers),
     subscribers: many(subscribers),
-    ...(now().estate.kind === "relayed" ? {} : { max_latency_ms: max_latency_ms.value, max_hops: max_hops.value }),
+    max_latency_ms: max_latency_ms.value,
+    max_hops: max_hops.value,
   }));
   onSubmit("add-interest", ({ at, section, filter }) => ({ at: at.value, section: section.value, filter: filter.value }));
 

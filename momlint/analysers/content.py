@@ -97,7 +97,12 @@ class ContentAnalysis:
         if "failures" in sections:
             self._ledger.leave_unchecked("`failures` does not apply to links that select by content")
         for topic in self._topology.topics:
-            stated = {"arrives_as": topic.arrives_as, "durable": topic.durable, "queue": topic.queues}
+            stated = {
+                "arrives_as": topic.arrives_as,
+                "durable": topic.durable,
+                "queue": topic.queues,
+                "max_latency_ms": topic.has_latency_budget,
+            }
             stated["topic"] = topic.stated_filter
             for key in (key for key, value in stated.items() if value):
                 keys.append((key, topic.place.key))

@@ -430,6 +430,7 @@ def trace_schema() -> dict[str, Any]:
             "hops": list_of(
                 object_of({**step, "depth": POSITIVE, "repeats": {"enum": ["loop", "growth", "duplicate", None]}})
             ),
+            "latency_ms": {"type": "number"},
             "stops": list_of(object_of({**step, "reason": TEXT})),
             "patterns": list_of(object_of({"broker": TEXT, "topics": _topics(), "names": TEXTS, "copies": copies})),
             "clients": list_of(client),

@@ -11,10 +11,10 @@ why: >-
   failure can lengthen the path. `max_latency_ms` applies in every failure scenario and every failure that `tolerate`
   covers, and the finding shows the slowest case. `{normal: 45, failure: 200}` gives normal operation a tighter budget.
   A subscriber on the publisher's broker waits only for that broker. Sums are exact, so 0.1 ms plus 0.2 ms meets a budget
-  of 0.3 ms.
+  of 0.3 ms. In a bridged topology, the earliest copy counts, and the finding shows the first scenario over the budget.
 remedy: >-
   Raise `max_latency_ms`, move the publisher and subscriber closer together, or lower the `cost` of faster links.
-  Routing follows costs unless you set `routing: {metric: latency}`.
+  A routed topology follows costs unless you set `routing: {metric: latency}`.
 mend: >-
   No automatic fix: latency budgets and link costs are design decisions.
 bad: |

@@ -85,6 +85,7 @@ class _BridgedAnalysis:
         #: The result for the requirements in normal operation, unless the topology has only plain entries.
         self.verdict: DeliveryVerdict | None = None
         self.required_routes = 0
+        self._slowest_ms = 0.0
         #: The number of failure scenarios.
         self.scenarios = 0
         self._scenario_description = ""
@@ -194,6 +195,8 @@ class _BridgedAnalysis:
         if self.topology.has_requirements:
             parts.append((phrase("requirement-check"), lambda: self._requirements(outcomes), None))
             parts.append((phrase("key-check"), lambda: self._impossible_keys(outcomes.relay), None))
+        if timed := [topic.name for topic in self.topology.topics if topic.has_latency_budget]:
+            parts.append((phrase("requirement-check"), lambda: self._latencies(outcomes.relay), timed))
         if self.topology.topics and outcomes.relay.has_demand_links:
             parts.append((phrase("lone-subscriber-check"), lambda: self._lone_subscribers(outcomes), None))
         if self._with_clients:
@@ -342,6 +345,14 @@ class _BridgedAnalysis:
         drafts = [draft for draft in violations if (draft.code, draft.place) not in known]
         self._delivery_drafts = [*self._delivery_drafts, *drafts]
         return drafts
+
+    def _latencies(self, relay: Relay) -> list[Draft]:
+        from momlint.analysers.bridged.deliveries.latency_summary import summarise_latencies
+
+        summary = summarise_latencies(relay)
+        self._slowest_ms = summary.slowest_ms
+        self.assumed |= summary.assumed
+        return summary.drafts
 
     def _lone_subscribers(self, outcomes: Outcomes) -> Iterator[Draft]:
         from momlint.analysers.bridged.deliveries.lone_subscribers import lone_drafts
@@ -515,6 +526,7 @@ class _BridgedAnalysis:
             topology, self.durable_routes, self.writable_stores, has_restarts=self._has_restarts
         )
         has_failures = self.scenarios or self._domain_outages
+        has_budget = any(topic.has_latency_budget or topic.max_hops is not None for topic in topology.topics)
         checked = {
             Property.LOOP_FREEDOM: topology.links,
             Property.DUPLICATE_FREEDOM: topology.links,
@@ -522,7 +534,7 @@ class _BridgedAnalysis:
             Property.DURABILITY: self.durable_routes,
             Property.FORBIDDEN_DELIVERY: claims,
             Property.FAULT_TOLERANCE: has_failures and (has_subscriptions or self.required_routes),
-            Property.BUDGETS: self.required_routes and any(topic.max_hops is not None for topic in topology.topics),
+            Property.BUDGETS: self.required_routes and has_budget,
             Property.SPECIFICATIONS: self._specifications,
         }
         return Outcome(
@@ -543,6 +555,7 @@ class _BridgedAnalysis:
                 with_subscriptions=int(has_subscriptions),
                 with_delivery=int(has_subscriptions or bool(topology.links and self.required_routes)),
                 required_routes=self.required_routes,
+                slowest_ms=self._slowest_ms,
                 scenarios=self.scenarios,
                 scenario_descriptions=frozenset([self._scenario_description] if checked[Property.DELIVERY] else []),
                 domain_outages=dict.fromkeys(self._domain_outages, self.required_routes),

@@ -35,7 +35,7 @@ from momlint.model.topology.resolved_clients import ClientEnd
 
 Key = TypeVar("Key")
 #: A route delivers, is exempt, loses messages, has a client that cannot work, needs a store that accepts no writes, or
-#: exceeds ``max_hops``. A forbidden route is blocked, leaks, or reaches the broker of a client with unknown rights.
+#: exceeds a budget. A forbidden route is blocked, leaks, or reaches the broker of a client with unknown rights.
 Result: TypeAlias = Literal["ok", "exempt", "lost", "refused", "stalled", "late", "blocked", "leaks", "unknown"]
 #: The results that fail a requirement.
 VIOLATIONS = frozenset[Result]({"lost", "refused", "stalled", "late", "leaks"})
@@ -81,6 +81,7 @@ class _Violations(NamedTuple):
     lost: Mapping[tuple[str, Hashable], int]
     stalled: Mapping[tuple[str, Hashable], int]
     late: Mapping[tuple[str, Hashable], int]
+    slow: Mapping[tuple[str, Hashable], int]
 
 
 class RouteResults(StalledRouteSearch):
@@ -128,7 +129,8 @@ class RouteResults(StalledRouteSearch):
         if self.undecided:
             self.undecided.clear()
             raise TooLarge
-        violations = _Violations(*map(_by_receiver, (results.verdict.undelivered, stalled, results.verdict.too_far)))
+        violated = results.verdict.undelivered, stalled, results.verdict.too_far, results.verdict.too_slow
+        violations = _Violations(*map(_by_receiver, violated))
         for routes in self.sets:
             if routes.is_forbidden:
                 parts = self._forbidden(routes, scenario, results.verdict)
@@ -150,6 +152,10 @@ class RouteResults(StalledRouteSearch):
             verdict.undelivered = _completed(verdict.undelivered, self._usual.undelivered)
             verdict.too_far = _completed(verdict.too_far, self._usual.too_far)
             verdict.leaked = _completed(verdict.leaked, self._usual.leaked)
+            # A failure may have a higher latency budget, so the slow routes of normal operation need a new check.
+            slow = [entry for entry in self.requirements if entry.topic.name in self._usual.slowest]
+            again = self._check(scenario, slow, self.connected_in(scenario), self._usual.slowest)
+            verdict.too_slow = _completed(verdict.too_slow, again.too_slow)
         return verdict
 
     def _delivery(
@@ -187,7 +193,7 @@ class RouteResults(StalledRouteSearch):
             for publisher in members_of(everyone):
                 if self.stopped_store(routes.route_from(publisher), scenario) is not None:
                     yield "stalled", 1 << publisher
-        yield "late", senders(violations.late)
+        yield "late", senders(violations.late) | senders(violations.slow)
         yield "ok", everyone
 
     def _forbidden(

@@ -20,6 +20,7 @@ from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
 from momlint.analysers.bridged.deliveries.picked_results import arriving_scenario
 from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.delays import described_time, path_time
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.search.copy_counts import MAX_COPIES
@@ -191,6 +192,7 @@ def _trace(query: FlowQuery) -> BridgedAnswer:
     source, dest = relay.names[start], query.arguments.dest if goal is None else relay.names[goal]
     data: dict[str, object]
     copies: list[BrokerDelivery] = []
+    timed_arcs = None
     if topic is None:
         patterns, loops = _travelling(scenario, start, goal, dest, query.sender.writable if query.sender else None)
         reached = {pattern.broker for pattern in patterns}
@@ -208,6 +210,7 @@ def _trace(query: FlowQuery) -> BridgedAnswer:
         certain = {source, *(delivery.broker for delivery in deliveries if delivery.certain)}
         if goal is not None and picked is None and message.diversion(goal) is None:
             certain.add(relay.names[goal])  # The choices may only decide the name.
+        timed_arcs = None if goal is None else message.timed_arcs(goal)
         copies = _copies_of(message, scenario, deliveries)
         lines = [*_route_lines(query.opened, hops, stops, deliveries)]
         data = {
@@ -235,6 +238,9 @@ def _trace(query: FlowQuery) -> BridgedAnswer:
         data["arrives"] = arrives
         reason = ": no link connects their deployments" if query.goal is None else ""
         lines.append(f"arrives at {dest}" if arrives else f"does not arrive at {dest}{reason}")
+        if arrives and timed_arcs is not None and (time := described_time(scenario.working, start, timed_arcs)):
+            lines[-1] += f", in {time}"
+            data["latency_ms"] = float(path_time(scenario.working, start, timed_arcs))
     data = {"failed": [*query.arguments.fail], "loops": loops, **data}
     return BridgedAnswer(
         not loops if dest is None else arrives,

@@ -204,7 +204,7 @@ class Topic:
     stated_filter: str | None = None
     #: The required queues that `queues` omits, because their inlets are unknown.
     undeclared_queues: tuple[QueueSubscriber, ...] = ()
-    #: The tighter budget of normal operation, in a routed topology. `max_latency_ms` applies in every scenario.
+    #: The tighter budget of normal operation. `max_latency_ms` applies in every scenario.
     normal_latency_ms: float | None = None
 
     @property
@@ -225,7 +225,7 @@ class Topic:
     def is_plain(self) -> bool:
         """Return whether the entry only lists the publishing and subscribing brokers of one topic."""
         has_more = self.is_filter or self.arrives_as or self.never or self.queues or self.durable or self.clients
-        return not has_more and self.max_hops is None and self.stated_filter is None
+        return not (has_more or self.has_latency_budget) and self.max_hops is None and self.stated_filter is None
 
     @property
     def routes(self) -> int:

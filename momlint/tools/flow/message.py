@@ -11,8 +11,10 @@ from typing import Literal, NamedTuple
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert, uncertain_spots
 from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
+from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.matching.patterns import whole
-from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.delays import has_times
+from momlint.analysers.bridged.model.form import Arc, Need, Relay
 from momlint.analysers.bridged.search.arrivals import Arrivals
 from momlint.analysers.bridged.search.classes import Classes, Passed, Rewritten
 from momlint.analysers.bridged.search.graph import Copy, Guards, compute_outcome, sends
@@ -109,6 +111,16 @@ class TracedMessage:
         spots: list[Spot] = [spot for spot in arrivals.spots if spot[0] == broker]
         guarantees = Guarantees(self.relay, arrivals, {0: spots})
         return None if not spots or guarantees.origins() else guarantees.diversion(self.start.broker, 0)
+
+    def timed_arcs(self, broker: int) -> list[Arc] | None:
+        """Return the path of the earliest copy at a broker under the slowest choices, or None if it has no time."""
+        if not has_times(self.relay):
+            return None
+        arrivals = Arrivals(self.relay, self.topic_class, [self.start.broker])
+        spots: list[Spot] = [spot for spot in arrivals.spots if spot[0] == broker]
+        subscribed = [spot for spot in spots if self._subscribed(*spot)]
+        path = RouteTimes(self.relay, self.topic_class, arrivals, {0: subscribed or spots}).path(self.start.broker, 0)
+        return None if path is None else [self.relay.arcs[step.arc] for step in path]
 
     @cached_property
     def graph(self) -> dict[Copy, list[tuple[Passed, Copy]]]:

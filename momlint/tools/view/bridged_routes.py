@@ -16,6 +16,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.delays import time_limit, written_time
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.route_results import Result, RouteResults, RouteSet, ScenarioResults
 from momlint.analysers.bridged.search.arrivals import members_of
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.model.scenarios import Scenario
     from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topic
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.tools.view.standbys import Standbys
 
@@ -245,8 +247,10 @@ class BridgedRoutes:
             description = "a client cannot use its broker"
         else:
             description = f"arrives at {destination}" + (f" as `{trail.name}`" if trail.hops else "")
+            if trail.time is not None:
+                description += f" in {written_time(trail.time)} ms"
             if result == "late":
-                description += f", but needs more hops than {routes.requirement.topic.max_hops}"
+                description += f", but {_overrun(routes.requirement.topic, trail, scenario)}"
         return self._drawn(source, trail, description, arrives=result == "ok")
 
     def _loss(self, trail: Trail, source: int, goal: int, destination: str) -> str:
@@ -307,3 +311,13 @@ def _within(deadline: float, compute: Callable[[], T]) -> T | None:
         return limited(seconds, compute) if seconds > 0 else None
     except (TooLarge, ReplayError):
         return None
+
+
+def _overrun(topic: Topic, trail: Trail, scenario: Scenario) -> str:
+    """Name the budget that a late route exceeds."""
+    limit = time_limit(scenario.relay, topic)
+    if limit is not None and (trail.time or 0) > limit:
+        return f"the budget is {written_time(limit)} ms"
+    if topic.max_hops is None:
+        return "exceeds its latency budget under other choices at run time"
+    return f"needs more hops than {topic.max_hops}"

@@ -1,7 +1,8 @@
 """Find the path that shows the result of one route of a bridged topology in one scenario.
 
-For a route that delivers, this is a shortest path to the subscriber. For one that does not, it is the path to the
-broker nearest to the subscriber that the message still reaches. `momlint.tools.view.bridged_routes` draws these paths.
+For a route that delivers, this is a shortest path to the subscriber, or the path that decides its latency budget. For
+one that does not, it is the path to the broker nearest to the subscriber that the message still reaches.
+`momlint.tools.view.bridged_routes` draws these paths.
 
 An *arc* is one direction of a link. A *spot* is a broker together with the topic under which a message arrives there.
 Sets of publishers are bit sets of broker indices.
@@ -10,10 +11,12 @@ Sets of publishers are bit sets of broker indices.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.bridged.choices.timing import RouteTimes
+from momlint.analysers.bridged.model.delays import Time, path_time
 from momlint.analysers.bridged.route_results import receiver_of
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 
@@ -36,6 +39,8 @@ class Trail(NamedTuple):
     name: str = ""
     refusal: Arc | None = None
     is_accepted: bool = False
+    #: The latency, if the route has a budget for it.
+    time: Time | None = None
 
 
 def hops_of(relay: Relay, path: Path) -> tuple[tuple[Arc, Place], ...]:
@@ -57,6 +62,7 @@ class RoutePaths:
         self._follower = Follower(self._relay, [*self._requirements.values()])
         self._classes: dict[str, list[Followed]] = {}
         self._paths: dict[tuple[int, int], FewestLinkPaths] = {}
+        self._times: dict[int, RouteTimes] = {}
         self._onward: dict[int, dict[int, tuple[int, Arc | None]]] = {}
 
     def trail(self, key: str, source: int, subscriber: Subscriber, *, is_lost: bool) -> Trail:
@@ -66,6 +72,7 @@ class RoutePaths:
             self._classes[key] = [*self._follower.follow(requirement)]
         number = [*map(receiver_of, requirement.subscribers)].index(receiver_of(subscriber))
         arriving = None
+        timed: list[Trail] = []
         for followed in self._classes[key]:
             if not followed.publishers >> source & 1:
                 continue
@@ -75,7 +82,19 @@ class RoutePaths:
                 return self._nearest(followed, source, subscriber.broker)
             if spots and arriving is None:
                 arriving = self._along(followed, self._paths_from(followed, source).to_nearest(spots))
+            if spots and requirement.topic.has_latency_budget:
+                timed += self._timed(followed, source, number)
+        arriving = max(timed, key=lambda trail: trail.time or 0, default=arriving)
         return Trail() if arriving is None else arriving._replace(is_accepted=True)
+
+    def _timed(self, followed: Followed, source: int, subscriber: int) -> Iterator[Trail]:
+        """Yield the trail that decides the latency of a class, unless that is unknown."""
+        relay = self._relay
+        if id(followed) not in self._times:
+            self._times[id(followed)] = RouteTimes(relay, followed.found, followed.arrivals, followed.accepted)
+        if (path := self._times[id(followed)].path(source, subscriber)) is not None:
+            time = path_time(relay, source, (relay.arcs[step.arc] for step in path))
+            yield self._along(followed, path)._replace(time=time)
 
     def _paths_from(self, followed: Followed, source: int) -> FewestLinkPaths:
         if (id(followed), source) not in self._paths:

@@ -203,7 +203,7 @@ failures: {takeover: {a: b}}
 """
     refused = [place for place in findings(text) if place[0] == "MOM102"]
     # Each field is reported once, at its first use. `cost` is used twice.
-    assert [place[1:] for place in refused] == [(3, 28), (3, 49), (4, 26), (4, 53), (6, 12)]
+    assert [place[1:] for place in refused] == [(3, 28), (3, 49), (4, 26), (6, 12)]
     routed = text.replace("protocol: relay", "protocol: tables")
     assert not [place for place in findings(routed) if place[0] == "MOM102"]
 

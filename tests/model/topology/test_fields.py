@@ -238,9 +238,9 @@ UNKNOWN_IN_LINK = "brokers: {1: , 2: }\nlinks: [{between: [1, 2], ⟦zzz⟧: 1}]
         (UNKNOWN_IN_BROKER + SHORTEST_PATH, {"site"}, {"guard", "prefix", "config"}),
         (UNKNOWN_IN_BROKER + RELAY, {"site", "guard", "prefix", "config"}, set()),
         (UNKNOWN_IN_TOPIC, {"max_hops", "max_latency_ms"}, {"arrives_as", "never", "never_others", "durable"}),
-        (UNKNOWN_IN_TOPIC + RELAY, {"max_hops", "never", "durable"}, {"max_latency_ms"}),
+        (UNKNOWN_IN_TOPIC + RELAY, {"max_hops", "never", "durable", "max_latency_ms"}, set()),
         (UNKNOWN_IN_LINK, {"cost", "latency_ms"}, {"topics", "echo"}),
-        (UNKNOWN_IN_LINK + RELAY, {"topics", "echo"}, {"cost", "latency_ms"}),
+        (UNKNOWN_IN_LINK + RELAY, {"topics", "echo", "latency_ms"}, {"cost"}),
     ],
 )
 def test_the_help_lists_only_fields_that_apply(text: str, listed: set[str], unlisted: set[str]) -> None:

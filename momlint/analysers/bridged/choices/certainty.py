@@ -16,11 +16,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import reduce
+from heapq import heappop, heappush
 from operator import or_
 from typing import NamedTuple, TypeVar
 
+from momlint.analysers.bridged.model.delays import Time
 from momlint.analysers.bridged.model.forks import Fork
-from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.search.states import Group, Junction, Move, Path, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, TopicClass
 from momlint.base.phrasing import phrase
@@ -40,13 +42,13 @@ class Diversion(NamedTuple):
 
 
 class _Gain(NamedTuple):
-    """The `targets` that round `turn` of the backward pass adds to a state. The state reaches them within `hops`.
+    """The `targets` that round `turn` of the backward pass adds to a state. The state reaches them within `distance`.
 
     A gain depends only on the gains of earlier rounds.
     """
 
     turn: int
-    hops: int
+    distance: Time
     targets: int
 
 
@@ -67,14 +69,20 @@ def graph_of(successors: Mapping[State, Iterable[tuple[Passed, State]]]) -> Stat
 
 
 class Certainty:
-    """The targets that each state of a graph is certain to reach. `goals` holds the targets at each state itself."""
+    """The targets that each state of a graph is certain to reach. `goals` holds the targets at each state itself.
 
-    def __init__(self, relay: Relay, graph: StateGraph, goals: Sequence[int]) -> None:
+    `length` measures an arc. By default, distances count hops.
+    """
+
+    def __init__(
+        self, relay: Relay, graph: StateGraph, goals: Sequence[int], length: Callable[[Arc], Time] | None = None
+    ) -> None:
+        self._length: Callable[[Arc], Time] = length or relay.is_hop
         self._relay, self._graph, self._goals = relay, graph, goals
         self._gains = [[_Gain(0, 0, targets)] for targets in goals]
         self._reached = [*goals]
-        #: The targets that each state reaches with one hop less than those in `_reached`.
-        self._nearer = [0] * len(goals)
+        #: For a state and the length of an arc to it, the targets that the arc leads to within the current distance.
+        self._nearer: dict[tuple[int, Time], int] = defaultdict(int)
         self._states: dict[Junction, list[int]] = defaultdict(list)
         for state, junction in enumerate(graph.junctions):
             self._states[junction].append(state)
@@ -84,7 +92,11 @@ class Certainty:
         """Return the targets that a state is certain to reach, within `limit` hops if there is one."""
         if limit is None:
             return self._reached[state]
-        return reduce(or_, (gain.targets for gain in self._gains[state] if gain.hops <= limit))
+        return reduce(or_, (gain.targets for gain in self._gains[state] if gain.distance <= limit))
+
+    def distances(self, state: int) -> Iterator[tuple[Time, int]]:
+        """Yield each distance at which a state is certain to reach further targets, with those targets."""
+        return ((gain.distance, gain.targets) for gain in self._gains[state])
 
     def paths(self, state: int, target: int, kind: Callable[[Path], Hashable] | None = None) -> Iterator[Path]:
         """Yield paths to a target, such that one of them remains under any choices. A longest path comes first.
@@ -122,27 +134,29 @@ class Certainty:
         return _diversion(self._relay, rival, 0, is_rival=True)
 
     def _solve(self) -> None:
-        """Propagate targets backwards, one hop count at a time, until no state gains a target."""
-        sources: dict[int, set[Junction]] = defaultdict(set)
+        """Propagate targets backwards, nearest first, until no state gains a target."""
+        sources: dict[int, dict[Time, set[Junction]]] = defaultdict(lambda: defaultdict(set))
         for junction in self._states:
             for move in junction.moves:
-                sources[move.target].add(junction)
-        turn = hops = 0
-        changed = {state for state, targets in enumerate(self._goals) if targets}
-        in_this_hop = {*changed}
-        while changed:
-            turn += 1
-            junctions = {junction for state in changed for junction in sources[state]}
+                sources[move.target][self._length(self._relay.arcs[move.passed.arc])].add(junction)
+        # Each entry says that from some distance on, the arcs of one length to a state lead to some targets.
+        due: list[tuple[Time, int, Time, int]] = []
+        for state, targets in enumerate(self._goals):
+            for length in sources[state] if targets else ():
+                heappush(due, (length, state, length, targets))
+        turn = 0
+        while due:
+            turn, distance, junctions = turn + 1, due[0][0], set[Junction]()
+            while due and due[0][0] == distance:
+                _, state, length, targets = heappop(due)
+                self._nearer[state, length] |= targets
+                junctions |= sources[state][length]
             gains = [gain for junction in junctions for gain in self._new_targets(junction)]
             for state, targets in gains:
                 self._reached[state] |= targets
-                self._gains[state].append(_Gain(turn, hops, targets))
-            changed = {state for state, _ in gains}
-            in_this_hop |= changed
-            if not changed:
-                for state in in_this_hop:
-                    self._nearer[state] = self._reached[state]
-                changed, in_this_hop, hops = in_this_hop, set(), hops + 1
+                self._gains[state].append(_Gain(turn, distance, targets))
+                for length in sources[state]:
+                    heappush(due, (distance + length, state, length, targets))
 
     def _new_targets(self, junction: Junction) -> Iterator[tuple[int, int]]:
         """Yield the states of a junction whose moves are certain to reach further targets, with those targets."""
@@ -151,7 +165,7 @@ class Certainty:
         forked: dict[int, list[tuple[Group, int]]] = defaultdict(list)
         for move in junction.moves:
             arc = move.passed.arc
-            targets = (self._nearer if relay.is_hop(relay.arcs[arc]) else self._reached)[move.target]
+            targets = self._nearer.get((move.target, self._length(relay.arcs[arc])), 0)
             if arc not in relay.forks.of_arc:
                 groups[move.group] |= targets
             elif targets:
@@ -196,17 +210,17 @@ class Certainty:
         """Return one move without a fork, or one for each alternative of a fork with the slowest last."""
         relay, state_gain = self._relay, self._gain(state, target)
         assert state_gain is not None
-        nearest: dict[int, tuple[int, Move]] = {}
+        nearest: dict[int, tuple[Time, Move]] = {}
         for move in self._moves(state):
             arc, gain = move.passed.arc, self._gain(move.target, target)
             if gain is None or gain.turn >= state_gain.turn:
                 continue
-            hops = gain.hops + relay.is_hop(relay.arcs[arc])
-            if hops > state_gain.hops:
+            distance = gain.distance + self._length(relay.arcs[arc])
+            if distance > state_gain.distance:
                 continue
             if arc not in relay.forks.of_arc:
                 return [move]
-            nearest[arc] = hops, move
+            nearest[arc] = distance, move
         forks = self._binding_forks(nearest)
         # Take the first fork that has a suitable move in every alternative.
         fork = next(fork for fork in forks if not any(map(nearest.keys().isdisjoint, fork.alternatives)))

@@ -14,6 +14,8 @@ from momlint.analysers.bridged.solver.cross_check import OF_REQUIREMENTS, CrossC
 from momlint.analysers.bridged.solver.smt_filters import Border, is_covered
 from momlint.findings.verdict import Property, Trusted
 
+#: The solver confirms this many violations of each kind in one class, and everything that holds.
+MAX_CONFIRMED = 3
 #: The solver follows this many publishers, even if they are alike.
 FEW_PUBLISHERS = 32
 #: The solver checks the filters of this many arcs in total, and of more for each arc of the topology.
@@ -28,11 +30,14 @@ class SolverShare:
         self._with_filters = with_filters
         self._arcs_left = _MAX_BORDER + _MAX_BORDER_PER_ARC * len(relay.arcs)
 
-    def publishers(self, followed: Followed, origins: int, targets: Sequence[Sequence[Spot]]) -> tuple[int, ...]:
+    def publishers(
+        self, followed: Followed, origins: int, targets: Sequence[Sequence[Spot]], *, is_timed: bool = False
+    ) -> tuple[int, ...]:
         """Return the publishers that the solver must check. Among many, two leaves stand for all that are alike."""
         if self._cross_check is None or origins.bit_count() <= FEW_PUBLISHERS:
             return tuple(members_of(origins))
-        distinct = tuple(self._leaves.distinct(followed.found, origins, (spot for spots in targets for spot in spots)))
+        target_spots = (spot for spots in targets for spot in spots)
+        distinct = tuple(self._leaves.distinct(followed.found, origins, target_spots, is_timed=is_timed))
         if len(distinct) < origins.bit_count():
             self._cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
         return distinct

@@ -1,7 +1,7 @@
 """Checks the requirements in ``topics`` against a bridged topology, in normal operation or after failures.
 
-A requirement can be violated in three ways: a topic does not arrive, it needs more links than ``max_hops``, or it
-reaches a broker or client that ``never`` forbids. `check_requirements` follows each topic class of a requirement and
+A requirement can be violated in three ways: a topic does not arrive, it exceeds ``max_hops`` or ``max_latency_ms``, or
+it reaches a broker or client that ``never`` forbids. `check_requirements` follows each topic class of a requirement and
 records the violations in a `DeliveryVerdict`.
 
 A requirement with clients is decided between their end nodes. If it fails, it is checked again between their brokers.
@@ -22,7 +22,7 @@ from typing import NamedTuple
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.choices.inlet_choices import inlet_diversion
-from momlint.analysers.bridged.deliveries.confirming import SolverShare
+from momlint.analysers.bridged.deliveries.confirming import MAX_CONFIRMED, SolverShare
 from momlint.analysers.bridged.deliveries.stopped_clients import (
     StoppedClient,
     refused_names,
@@ -30,6 +30,7 @@ from momlint.analysers.bridged.deliveries.stopped_clients import (
     stopped_clients,
 )
 from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge
+from momlint.analysers.bridged.model.delays import Time, time_limit
 from momlint.analysers.bridged.model.end_nodes import EndNodes, EndToEnd
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.moves import NO_MOVES, Moves
@@ -46,8 +47,6 @@ from momlint.model.topology.resolved_clients import ClientEnd
 
 #: The number of examples of each kind. Beyond it, `DeliveryVerdict.lost` grows only for routes without an example.
 MAX_EXAMPLES = 200
-#: The solver confirms this many violations of each kind in one class, and everything that holds.
-_MAX_CONFIRMED = 3
 #: Consecutive requirements often have the same thousands of publishers.
 _publisher_set = lru_cache(maxsize=1)(bit_set)
 
@@ -99,6 +98,7 @@ class DeliveryVerdict:
     `undelivered`, `too_far` and `leaked` hold the set of publishers for each violated route, by topic name and
     subscriber or forbidden broker or client. `lost`, `late` and `forbidden` hold examples of them. A client whose
     rights are unknown is in `leaked` if a copy reaches its broker. `stopped` has the clients with a faulty link.
+    `too_slow` is like `too_far` for ``max_latency_ms``, and `slowest` has the worst such copy of each requirement.
     """
 
     relay: Relay
@@ -111,6 +111,8 @@ class DeliveryVerdict:
     late: list[Trip] = field(default_factory=list)
     forbidden: list[Trip] = field(default_factory=list)
     stopped: dict[tuple[str, str, str], StoppedClient] = field(default_factory=dict)
+    too_slow: dict[tuple[str, Subscriber], int] = field(default_factory=dict)
+    slowest: dict[str, Trip] = field(default_factory=dict)
 
     def stops(self, key: str, client: ClientEnd | None) -> bool:
         """Return whether the link of a client loses messages of a requirement. None stands for a broker."""
@@ -119,7 +121,8 @@ class DeliveryVerdict:
     @property
     def violated(self) -> set[str]:
         """Return the keys of the requirements with any violation."""
-        return {route[0] for routes in (self.undelivered, self.too_far, self.leaked, self.stopped) for route in routes}
+        kinds = self.undelivered, self.too_far, self.too_slow, self.leaked, self.stopped
+        return {route[0] for routes in kinds for route in routes}
 
 
 def check_requirements(
@@ -135,7 +138,7 @@ def check_requirements(
     with_filters: bool = True,
     limits: RequirementLimits | None = None,
 ) -> DeliveryVerdict:
-    """Check delivery, ``max_hops`` and ``never``. Raises `TooLarge`, or `ReplayError` if the engines disagree.
+    """Check delivery, the budgets and ``never``. Raises `TooLarge`, or `ReplayError` if the engines disagree.
 
     - `moved` says where the clients of the failed brokers are.
     - `connected` returns the set of publishers that must reach a broker, given a requirement's key and the broker.
@@ -225,6 +228,10 @@ class _Check:
         self._name = requirement.topic.name
         self._never = requirement.never
         self._has_late_example = False
+        self._time_limit = time_limit(verdict.relay, requirement.topic)
+        self._worst_time: Time = 0
+        #: Set if the latency of a class is undecided. The other checks still finish.
+        self._is_unmeasured = False
         #: Set if the search stopped at a topic that a loop keeps remapping. `_saturate` then decides the rest.
         self._may_arrive_later = self._may_leak_later = False
         publishers = _publisher_set(requirement.publishers)
@@ -265,8 +272,10 @@ class _Check:
                 self._may_leak_later = True
         if requirement.forbids and self._may_leak_later:
             self._saturate(eager.relay, requirement._replace(subscribers=()))
-        if self._may_arrive_later and follower.relay.has_choices:
-            raise TooLarge  # Saturation shows that a message may arrive, but not that it must.
+        if self._is_unmeasured:
+            raise TooLarge
+        if self._may_arrive_later and (follower.relay.has_choices or self._time_limit is not None):
+            raise TooLarge  # Saturation shows that a message may arrive, but not that it must, or when.
 
     def run_with_clients(self, follower: Follower, eager: Follower, routes: EndToEnd, ends: DeliveryVerdict) -> None:
         """Like `run`, given the verdict between the end nodes. Only a violation there needs a second search."""
@@ -317,7 +326,7 @@ class _Check:
             self._cross_check.skip(f"the delivery of `{self._requirement.topic.name}` through a loop that remaps it")
 
     def delivery(self, followed: Followed, *, is_final: bool) -> None:
-        """Record the routes that lose a class or exceed ``max_hops`` for it.
+        """Record the routes that lose a class or exceed a budget for it.
 
         The search stops at a topic that keeps growing. Such a class counts as lost only if the search `is_final`.
         """
@@ -333,6 +342,7 @@ class _Check:
         delivered: dict[int, list[list[Spot]]] = {}
         absences: list[ArrivalClaim] = []
         delays: list[ArrivalClaim] = []
+        arriving: dict[int, int] = {}
         numbers = range(len(self._required)) if needs_examples else sorted({*self._open, *followed.accepted})
         for number in numbers:
             # Each set of publishers contains the next: `required` must deliver, `possible` deliver under some run-time
@@ -344,6 +354,7 @@ class _Check:
                 timely = possible if limit is None else required & _origins(near, spots)
             else:
                 arrived, timely = required & certain.get(number, 0), required & certainly_near.get(number, 0)
+            arriving[number] = arrived
             if timely:
                 delivered.setdefault(timely, []).append(spots)
             if arrived != required and arrivals.search.growth and not is_final:
@@ -352,7 +363,7 @@ class _Check:
                 self._divert(followed, number, possible ^ arrived, guarantees)
                 self._miss(followed, number, required ^ possible)
                 source = next(members_of(required ^ arrived))
-                if len(absences) < _MAX_CONFIRMED and source in arrivals.senders:
+                if len(absences) < MAX_CONFIRMED and source in arrivals.senders:
                     absences.append(ArrivalClaim((source,), (spots,), arrives=False))
             if timely != arrived:
                 source = next(members_of(arrived ^ timely))
@@ -362,8 +373,9 @@ class _Check:
                     else:
                         path = guarantees.needed_path(source, number)
                     self._verdict.late.append(self._trip(followed, source, spots[0][0], path))
-                if len(delays) < _MAX_CONFIRMED:
+                if len(delays) < MAX_CONFIRMED:
                     delays.append(ArrivalClaim((source,), (spots,), arrives=False))
+        self._latency(followed, arriving)
         if self._cross_check is None:
             return
         deliveries = [
@@ -377,6 +389,28 @@ class _Check:
             # Fewer links make the query smaller, but the graph engine must not raise the limit.
             confirm([*deliveries, *delays], limit if delays or hops is None else min(hops, limit))
             confirm([*absences, *(claim._replace(arrives=True) for claim in delays)])
+
+    def _latency(self, followed: Followed, arriving: Mapping[int, int]) -> None:
+        """Record which of the publishers that reach each subscriber exceed ``max_latency_ms`` for a class."""
+        if self._time_limit is None or not any(arriving.values()):
+            return
+        from momlint.analysers.bridged.deliveries.slow_routes import SlowRoutes
+
+        verdict, subscribers = self._verdict, self._requirement.subscribers
+        try:
+            slow = SlowRoutes(verdict.relay, followed, arriving, self._time_limit)
+        except TooLarge:
+            self._is_unmeasured = True
+            return
+        for number, publishers in slow.publishers.items():
+            route = self._name, subscribers[number]
+            verdict.too_slow[route] = verdict.too_slow.get(route, 0) | publishers
+        if slow.publishers and slow.worst_time > self._worst_time:
+            source, number, path = slow.worst_route()
+            verdict.slowest[self._name] = self._trip(followed, source, subscribers[number].broker, path)
+            self._worst_time = slow.worst_time
+        if self._cross_check is not None:
+            slow.confirm(self._cross_check, self._share)
 
     def _divert(self, followed: Followed, number: int, publishers: int, guarantees: Guarantees | None) -> None:
         """Record publishers from which a class reaches a subscriber only under some choices."""
@@ -484,7 +518,7 @@ class _Check:
             leaking |= sources
             verdict.leaked[self._name, broker] = verdict.leaked.get((self._name, broker), 0) | sources
             source = next(members_of(sources))
-            if len(claims) < _MAX_CONFIRMED:
+            if len(claims) < MAX_CONFIRMED:
                 claims.append(ArrivalClaim((source,), ([copy.spot],), arrives=True))
             if len(verdict.forbidden) < MAX_EXAMPLES:
                 if source not in paths:

@@ -17,6 +17,7 @@ from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Lost, Trip
 from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage, missing
 from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.delays import Time, path_time
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.picks import Way
 from momlint.analysers.bridged.model.scenarios import Scenario
@@ -37,6 +38,8 @@ def combined(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Del
         first,
         undelivered=_union(verdict.undelivered for verdict in (first, *others)),
         too_far=_union(verdict.too_far for verdict in (first, *others)),
+        too_slow=_union(verdict.too_slow for verdict in (first, *others)),
+        slowest=_slowest([first, *others]),
         leaked=_union(verdict.leaked for verdict in (first, *others)),
         stopped={key: client for verdict in (*others, first) for key, client in verdict.stopped.items()},
         lost=[*_losses(ways, verdicts)],
@@ -64,6 +67,18 @@ def _new_delays(first: DeliveryVerdict, others: Sequence[DeliveryVerdict]) -> It
             if trip.requirement.topic.name not in shown:
                 shown.add(trip.requirement.topic.name)
                 yield trip._replace(relay=verdict.relay)
+
+
+def _slowest(verdicts: Sequence[DeliveryVerdict]) -> dict[str, Trip]:
+    """Return the slowest copy of each requirement that exceeds its latency budget in some verdict."""
+    slowest: dict[str, Trip] = {}
+    times: dict[str, Time] = {}
+    for verdict in verdicts:
+        for key, trip in verdict.slowest.items():
+            time = path_time(verdict.relay, trip.source, (verdict.relay.arcs[step.arc] for step in trip.path))
+            if time > times.get(key, 0):
+                slowest[key], times[key] = trip._replace(relay=verdict.relay), time
+    return slowest
 
 
 def _losses(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Iterator[Lost]:

@@ -1,12 +1,13 @@
 """Reports the violated requirements of a `DeliveryVerdict`.
 
 A `Lost` message becomes MOM803, after `repairs` has searched for its cause. A `Trip` is a copy that arrives but should
-not, or arrives too late: it becomes MOM819 for ``never`` or MOM602 for ``max_hops``. A set of publishers is an integer
-with one bit per broker.
+not, or arrives too late: it becomes MOM819 for ``never``, MOM601 for ``max_latency_ms`` or MOM602 for ``max_hops``. A
+set of publishers is an integer with one bit per broker.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -20,6 +21,7 @@ from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairS
 from momlint.analysers.bridged.deliveries.stopped_clients import refused_reader
 from momlint.analysers.bridged.deliveries.undelivered import MAX_CLASSES, UndeliveredMessage
 from momlint.analysers.bridged.matching.patterns import Tokens, TopicSets, exactly, whole
+from momlint.analysers.bridged.model.delays import exact_time, path_time, time_limit, written_time
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.picks import picked_addresses
@@ -60,6 +62,10 @@ def requirement_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
     yield from within_limit(verdict.relay, by_link.values(), partial(_forbidden, verdict))
     yield from within_limit(verdict.relay, by_reader.values(), lambda reading: _readable(verdict, *reading))
     yield from within_limit(verdict.relay, verdict.late, partial(_late, verdict))
+    slow_routes: Counter[str] = Counter()
+    for (name, _), publishers in verdict.too_slow.items():
+        slow_routes[name] += publishers.bit_count()
+    yield from within_limit(verdict.relay, verdict.slowest.values(), partial(_slow, verdict, slow_routes))
 
 
 def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMessage], list[Draft]]:
@@ -352,6 +358,33 @@ def forbidden_takeover(relay: Relay, requirement: Requirement, failed: int, targ
         related=(RelatedDraft(forbidden, "forbidden here"),) if failed in relay.topology.takeover_places else (),
         label=f"the publishers move to `{broker}`",
         data={"broker": broker, "source": source, "filter": topic.name},
+    )
+
+
+def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Draft:
+    relay, topic = trip.relay or verdict.relay, trip.requirement.topic
+    arcs = [relay.arcs[step.arc] for step in trip.path]
+    time, on_links = path_time(relay, trip.source, arcs), sum(exact_time(arc.latency_ms) for arc in arcs)
+    budget, total = written_time(time_limit(relay, topic) or 0), written_time(time)
+    route = {"topic": topic.name, "source": relay.names[trip.source], "destination": relay.names[trip.broker]}
+    data = {"topic": topic.name, "allowed_ms": budget, "takes_ms": total}
+    if topic.normal_latency_ms is None or relay.has_failure:
+        message = phrase("latency-budget", **route, budget=budget, total=total)
+    else:
+        message = phrase("normal-latency-budget", **route, budget=budget, total=total)
+        data["budget"] = "normal"
+    shares = f"links take {written_time(on_links)} ms, brokers {written_time(time - on_links)} ms"
+    return Draft(
+        "MOM601",
+        topic.latency_place,
+        message,
+        help=f"allow more time or shorten the path: {shares}",
+        witness=_witness(relay, trip),
+        affected=Affected((topic.name,), slow_routes[topic.name]),
+        related=picked_addresses(relay, (step.arc for step in trip.path)),
+        steps=_steps(relay, trip),
+        label="exceeded",
+        data=data,
     )
 
 

@@ -21,6 +21,7 @@ from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condit
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs, Unrolled, without_visited_sets
 from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DeliveryQuery, GoalRoutes
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, TooLarge, whole
+from momlint.analysers.bridged.model.delays import exact_time
 from momlint.analysers.bridged.model.end_nodes import EndNodes
 from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement
@@ -29,7 +30,7 @@ from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.search.following import Followed, Follower
 from momlint.analysers.bridged.search.known_prefixes import certain_steps, covers
-from momlint.analysers.bridged.solver.smt_flow import Nodes, Place
+from momlint.analysers.bridged.solver.smt_flow import Nodes, Place, time_budget
 from momlint.base.components import strong_components
 from momlint.model.topology.resolved_clients import ClientEnd
 
@@ -58,6 +59,7 @@ def violations_of(verdict: DeliveryVerdict) -> Violations:
     """Return the violations in the verdict of a tolerated failure."""
     routes_by_code: dict[str, Iterable[tuple[str, object]]] = {
         "MOM502": (*verdict.undelivered, *(key[:2] for key in verdict.stopped)),
+        "MOM601": verdict.too_slow,
         "MOM602": verdict.too_far,
         "MOM819": verdict.leaked,
     }
@@ -105,7 +107,7 @@ class Goals:
     def _with_end_nodes(self, spread: list[PlacedEnds], normal: DeliveryVerdict) -> list[PlacedEnds]:
         """Move the required delivery to the end nodes of the clients. ``never`` stays between the brokers."""
         # The faults of normal operation are known by broker, and the solver must not find them in every failure.
-        failing = {route[0] for route in (*normal.undelivered, *normal.too_far, *normal.stopped)}
+        failing = {route[0] for route in (*normal.undelivered, *normal.too_far, *normal.too_slow, *normal.stopped)}
         working = [placed.requirement for placed in spread if placed.requirement.topic.name not in failing]
         ends = EndNodes(self._union, working)
         self._union, lowered = ends.relay, []
@@ -121,9 +123,10 @@ class Goals:
         requirement = clients.requirement
         starts = {(broker, _UNCHANGED): clients.publishers[broker] for broker in members_of(followed.publishers)}
         unrolled = self._unrolled(followed.found, starts)
-        if unrolled.grows and (requirement.forbids or requirement.topic.max_hops is not None):
+        if unrolled.grows and (requirement.forbids or _has_budget(requirement)):
             raise TooLarge
         delivery = self._delivery(requirement, followed, unrolled, clients.subscribers, normal)
+        delivery = self._with_latency(delivery, clients, followed, unrolled, normal)
         leaks = [*self._leaks(requirement, unrolled, normal)]
         for reader, spots in followed.readable.items():
             leaks += self._reads(
@@ -138,8 +141,8 @@ class Goals:
         """
         requirement, union = clients.requirement, self._union
         topic = requirement.topic
-        # This graph needs the name on arrival. It cannot decide hop limits, forbidden targets or demand.
-        if topic.arrives_as is None or topic.max_hops is not None or requirement.forbids or union.has_demand_links:
+        # This graph needs the name on arrival. It cannot decide budgets, forbidden targets or demand.
+        if topic.arrives_as is None or _has_budget(requirement) or requirement.forbids or union.has_demand_links:
             raise TooLarge
         if any(guard.once for guard in union.guards) or not all(end.is_broker for end in requirement.subscribers):
             raise TooLarge
@@ -238,12 +241,33 @@ class Goals:
         counted = frozenset(node for node, hop in unrolled.hops.items() if union.is_hop(union.arcs[hop.step.arc]))
         if limit is None:
             return DeliveryQuery(unrolled.graph, lost)
-        # Skip the origins whose paths are all within the limit, because the solver is slow to prove that.
-        lengths = _longest_paths(unrolled.graph, counted, {node for target in delaying for node in target.nodes})
-        near = bit_set(broker for broker, node in unrolled.starts if lengths.get(node, 0) <= limit)
-        delaying = [target._replace(ignored=target.ignored | near) for target in delaying]
+        delaying = _beyond(unrolled, delaying, counted.__contains__, limit)
         late = self._routes(ViolationGoal("MOM602", key, is_exact=self._has_exact_paths(unrolled)), unrolled, delaying)
         return DeliveryQuery(unrolled.graph, lost, late=late, counted=counted, hops=limit)
+
+    def _with_latency(
+        self,
+        delivery: DeliveryQuery,
+        clients: PlacedEnds,
+        followed: Followed,
+        unrolled: Unrolled,
+        normal: DeliveryVerdict,
+    ) -> DeliveryQuery:
+        """Add the routes of a class that may exceed ``max_latency_ms``."""
+        topic = clients.requirement.topic
+        if topic.max_latency_ms is None:
+            return delivery
+        origins = (broker for broker, _ in sorted(unrolled.starts, key=lambda start: start[1]))
+        size, limit = len(unrolled.graph.sources), exact_time(topic.max_latency_ms)
+        budget = time_budget(self._union, origins, unrolled.hops.values(), size, limit)
+        targets = []
+        for number, subscriber in enumerate(clients.requirement.subscribers):
+            nodes = _nodes(unrolled, followed.accepted.get(number, ()))
+            known = normal.too_slow.get((topic.name, subscriber), 0)
+            targets.append(_Target(clients.subscribers[number], nodes, known))
+        goal = ViolationGoal("MOM601", topic.name, is_exact=self._has_exact_paths(unrolled))
+        slow = self._routes(goal, unrolled, _beyond(unrolled, targets, budget.delays.__getitem__, budget.limit))
+        return delivery._replace(slow=slow, budget=budget) if slow else delivery
 
     def _leaks(self, requirement: Requirement, unrolled: Unrolled, normal: DeliveryVerdict) -> Iterator[GoalRoutes]:
         """Yield the routes into forbidden brokers. The subject of a goal is the filter that lets the message in."""
@@ -294,7 +318,7 @@ class Goals:
             return self._with_races(delivery, unrolled)
         if not self._is_relaxed(unrolled):
             return delivery
-        union, routes = self._union, (*delivery.lost, *delivery.late)
+        union, routes = self._union, (*delivery.lost, *delivery.late, *delivery.slow)
         self._require_range(unrolled, {node for route in routes for _, nodes in route.targets for node in nodes})
         stations: dict[Hashable, list[int]] = defaultdict(list)
         for (broker, _), nodes in unrolled.nodes.items():
@@ -308,7 +332,7 @@ class Goals:
         """Let the solver choose the first copy at each place. Raises `TooLarge` if that could hide a violation."""
         arcs = {node: self._union.arcs[hop.step.arc] for node, hop in unrolled.hops.items()}
         has_new_messages = any(arc.forgets and not arc.is_client for arc in arcs.values())
-        if delivery.late or has_new_messages or self._is_relaxed(unrolled):
+        if delivery.late or delivery.slow or has_new_messages or self._is_relaxed(unrolled):
             raise TooLarge
         droppable = frozenset(node for node, arc in arcs.items() if arc.deduplicated)
         races = tuple(nodes for nodes in unrolled.nodes.values() if not droppable.isdisjoint(nodes))
@@ -347,13 +371,25 @@ class Goals:
         return self.names.setdefault(goal, f"goal{len(self.names)}")
 
 
-def _longest_paths(graph: ConditionalGraph, counted: Set[int], targets: Set[int]) -> dict[int, int]:
-    """Bound the number of `counted` nodes on a path from each node to a target. Other nodes have no entry."""
+def _has_budget(requirement: Requirement) -> bool:
+    """Return whether a hop or latency budget applies after a failure."""
+    return requirement.topic.max_hops is not None or requirement.topic.max_latency_ms is not None
+
+
+def _beyond(unrolled: Unrolled, targets: list[_Target], length_of: Callable[[int], int], limit: int) -> list[_Target]:
+    """Ignore the origins whose paths are all within a limit, because the solver is slow to prove that."""
+    lengths = _longest_paths(unrolled.graph, length_of, {node for target in targets for node in target.nodes})
+    near = bit_set(broker for broker, node in unrolled.starts if lengths.get(node, 0) <= limit)
+    return [target._replace(ignored=target.ignored | near) for target in targets]
+
+
+def _longest_paths(graph: ConditionalGraph, length_of: Callable[[int], int], targets: Set[int]) -> dict[int, int]:
+    """Bound the total length of the nodes on a path from each node to a target. Other nodes have no entry."""
     lengths: dict[int, int] = {}
     for component in strong_components(graph.successors, graph.successors):
         onward = [lengths[after] for node in component for after in graph.successors[node] if after in lengths]
         if onward or not targets.isdisjoint(component):
-            length = max(onward, default=0) + sum(node in counted for node in component)
+            length = max(onward, default=0) + sum(map(length_of, component))
             lengths.update(dict.fromkeys(component, length))
     return lengths
 

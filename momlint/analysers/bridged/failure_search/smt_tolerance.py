@@ -16,7 +16,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition, FailureModel
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, may_fail
-from momlint.analysers.bridged.solver.smt_flow import Nodes
+from momlint.analysers.bridged.solver.smt_flow import Nodes, TimeBudget
 from momlint.analysers.solving.session import Every, Formula, No, SolverModel, SolverSession, Some
 from momlint.base.components import strong_components
 from momlint.base.rendering import template
@@ -109,6 +109,7 @@ class DeliveryQuery(NamedTuple):
 
     The goal of each of the `detours` holds if a path to its target has two nodes of one of the `stations`.
     `races` has the nodes at each place where copies race, and `droppable` those that must come first to be accepted.
+    The earliest copy on a `slow` route exceeds the time `budget`.
     """
 
     graph: ConditionalGraph
@@ -121,18 +122,21 @@ class DeliveryQuery(NamedTuple):
     stations: tuple[Nodes, ...] = ()
     races: tuple[Nodes, ...] = ()
     droppable: frozenset[int] = frozenset()
+    slow: tuple[GoalRoutes, ...] = ()
+    budget: TimeBudget | None = None
 
 
 def merged(deliveries: Iterable[DeliveryQuery]) -> list[DeliveryQuery]:
     """Join the routes of the topics that flow alike, so that the query has each graph once."""
     groups: dict[DeliveryQuery, list[DeliveryQuery]] = defaultdict(list)
     for delivery in deliveries:
-        groups[delivery._replace(lost=(), reached=(), late=(), detours=())].append(delivery)
+        groups[delivery._replace(lost=(), reached=(), late=(), slow=(), detours=())].append(delivery)
     return [
         shared._replace(
             lost=_distinct(delivery.lost for delivery in group),
             reached=_distinct(delivery.reached for delivery in group),
             late=_distinct(delivery.late for delivery in group),
+            slow=_distinct(delivery.slow for delivery in group),
             detours=_distinct(delivery.detours for delivery in group),
         )
         for shared, group in groups.items()
@@ -207,6 +211,7 @@ class ToleranceQuery:
                 "lost": delivery.lost,
                 "reached": delivery.reached,
                 "late": delivery.late,
+                "slow": delivery.slow,
                 "detour": delivery.detours,
             }
             for kind, routes in kinds.items():

@@ -131,7 +131,9 @@ class Sampler:
             brokers = (
                 requirement.publishers if publishing else [subscriber.broker for subscriber in requirement.subscribers]
             )
-            self._twins[number, publishing] = self._pruner.twins(brokers, prefix, publishing=publishing)
+            self._twins[number, publishing] = self._pruner.twins(
+                brokers, prefix, publishing=publishing, is_timed=topic.has_latency_budget
+            )
         # A failed broker cannot stand for others, and nor can a publisher that `never` exempts.
         exceptions = scenario.down.union(*(nodes for _, nodes in topic.never_hosted))
         exceptions |= {reader.broker for reader in requirement.readers}

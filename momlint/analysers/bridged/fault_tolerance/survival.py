@@ -297,6 +297,7 @@ class Survival:
     def _record(self, verdict: DeliveryVerdict, undelivered_code: str) -> None:
         self.ledger.violate(undelivered_code, {key for key, _ in verdict.undelivered})
         self.ledger.violate(undelivered_code, {key for key, _, _ in verdict.stopped})
+        self.ledger.violate("MOM601", {key for key, _ in verdict.too_slow})
         self.ledger.violate("MOM602", {key for key, _ in verdict.too_far})
         for key, target in verdict.leaked:
             if isinstance(target, ClientEnd) and target.hop.readable is None:
@@ -525,10 +526,13 @@ def _without(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdi
         for loss in verdict.lost
     )
     too_far = new(verdict.too_far, normal.too_far)
+    too_slow = new(verdict.too_slow, normal.too_slow)
     return replace(
         verdict,
         undelivered=missed,
         too_far=too_far,
+        too_slow=too_slow,
+        slowest={key: verdict.slowest[key] for key, _ in too_slow},
         leaked=leaked,
         stopped={key: client for key, client in verdict.stopped.items() if key not in normal.stopped},
         lost=[loss for loss in lost if loss.publishers],

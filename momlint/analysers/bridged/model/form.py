@@ -77,6 +77,7 @@ class Arc(NamedTuple):
     - `choice`: the run-time choice that decides whether the arc gets a copy, if any.
     - `is_client`: it joins an end node to its broker. It is no hop, and the broker treats its messages as local.
     - `deduplicated`: the receiver drops a message that it has seen. An arc that forgets carries no such message.
+    - `latency_ms`: the latency of the link in this direction. It stays the same if an end moves to a standby.
     """
 
     link: int
@@ -95,6 +96,7 @@ class Arc(NamedTuple):
     choice: Choice | None = None
     is_client: bool = False
     deduplicated: bool = False
+    latency_ms: float = 0.0
 
     @property
     def came(self) -> tuple[str, int]:
@@ -147,6 +149,7 @@ class Relay:
     - `most_hops`: the highest hop limit.
     - `counters`: the number of hop counters. They are packed into one integer (see `counted` and `raised`).
     - `homes`: each floating node that a failure has moved, with the broker that it is now part of.
+    - `has_failure`: whether anything has failed, which decides the latency budget that applies.
     """
 
     topology: Topology
@@ -163,6 +166,7 @@ class Relay:
     has_choices: bool = False
     homes: tuple[tuple[int, int], ...] = ()
     has_deduplication: bool = False
+    has_failure: bool = False
 
     def with_arcs(self, arcs: Sequence[Arc]) -> Relay:
         """Return the same brokers with other arcs, all of which work."""
@@ -380,6 +384,7 @@ def _arcs(topology: Topology, language: Language, index: int, link: Link, counte
         entries = tuple([_entry(topology, language, written) for written in link.filters])
     connection = f"connection {link.connection}" if link.connection is not None else f"link {index}"
     directions = [(link.tail, link.head)] if link.one_way else [(link.tail, link.head), (link.head, link.tail)]
+    latency_back = link.latency_ms if link.latency_ms_back is None else link.latency_ms_back
     return [
         Arc(
             link=index,
@@ -397,6 +402,7 @@ def _arcs(topology: Topology, language: Language, index: int, link: Link, counte
             counter=counter,
             choice=link.choice,
             deduplicated=link.deduplicated and not link.forgets,
+            latency_ms=link.latency_ms if tail == link.tail else latency_back,
         )
         for tail, head in directions
     ]

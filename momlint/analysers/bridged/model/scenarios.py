@@ -168,7 +168,7 @@ class Scenario:
         normal = self.normal
         if not self.failed and not self.way:
             return normal
-        relay = rewired(normal, self.changed)
+        relay = replace(rewired(normal, self.changed), has_failure=bool(self.failed))
         if self.homes:
             relay = replace(relay, homes=tuple((node, home) for node, home in self.homes.items() if home is not None))
         if not self.moved.has_takeover:

@@ -16,6 +16,7 @@ from functools import cached_property
 from typing import NamedTuple, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
+from momlint.analysers.bridged.model.delays import processing_time
 from momlint.analysers.bridged.model.form import ArcFilter, Relay
 from momlint.analysers.bridged.model.picks import preferred
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
@@ -94,6 +95,8 @@ class Outlines:
             raise TooLarge
         parts, prefixes, others = _Numbering[int | str](), _Numbering[Tokens](), _Numbering[Hashable]()
         rows: list[Hashable] = [self._rest(published, start), requirement.topic.max_hops]
+        is_timed = requirement.topic.has_latency_budget
+        rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
         places: list[tuple[int, Tokens]] = []
         for publisher in requirement.publishers:
             servers = (publisher, *failover_targets_of(relay, publisher, "publishers"))
@@ -113,6 +116,8 @@ class Outlines:
             if filters > MAX_FILTERS:
                 raise TooLarge
             for number, entry in map(candidates.__getitem__, positions):
+                if is_timed:
+                    rows.append(relay.arcs[number].latency_ms)
                 rest = entry.pattern and self._rest(entry.pattern, prefix)
                 if rest == ():
                     continue
@@ -129,6 +134,8 @@ class Outlines:
         for part in parts:
             if isinstance(part, int):
                 rows.append(self._broker_row(part, requirement, others))
+                if is_timed:
+                    rows.append(processing_time(relay, part))
         return Outline(self._numbers.setdefault(tuple(rows), len(self._numbers)), tuple(parts))
 
     def _broker_row(self, broker: int, requirement: Requirement, identities: _Numbering[Hashable]) -> Hashable:

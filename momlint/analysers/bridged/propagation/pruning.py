@@ -11,6 +11,7 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
 
 from momlint.analysers.bridged.matching.patterns import Tokens
+from momlint.analysers.bridged.model.delays import processing_time
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
 from momlint.analysers.bridged.model.ports import Channel, is_tree_edge, may_follow, topic_channels
 from momlint.analysers.bridged.model.prefixes import overlap, prefix_after, prefix_of
@@ -121,13 +122,24 @@ class Pruner:
         arriving, leaving = [arc for arc in arcs if arc.head == broker], [arc for arc in arcs if arc.tail == broker]
         return not any(_may_pass_on(relay, first, second) for first in arriving for second in leaving)
 
-    def twins(self, brokers: Iterable[int], prefix: Tokens, *, publishing: bool) -> list[list[int]]:
-        """Group the leaves that send, or receive, the topics with a prefix alike. Other brokers stay alone."""
+    def twins(
+        self, brokers: Iterable[int], prefix: Tokens, *, publishing: bool, is_timed: bool = False
+    ) -> list[list[int]]:
+        """Group the leaves that send, or receive, the topics with a prefix alike. Other brokers stay alone.
+
+        If the requirement `is_timed`, twins also have the same latencies.
+        """
         groups: dict[Hashable, list[int]] = defaultdict(list)
         for broker in brokers:
-            is_leaf = broker in self.leaves
-            groups[tuple(self._role(broker, prefix, publishing)) if is_leaf else broker].append(broker)
+            key: Hashable = broker
+            if broker in self.leaves:
+                key = tuple(self._role(broker, prefix, publishing)), is_timed and self._times(broker)
+            groups[key].append(broker)
         return [*groups.values()]
+
+    def _times(self, leaf: int) -> Hashable:
+        relay = self._relay
+        return processing_time(relay, leaf), *(relay.arcs[number].latency_ms for number in self._arcs_at[leaf])
 
     def changes(self, leaf: int, scenario: Scenario) -> Hashable:
         """Return the neighbour at the other end of each arc of a leaf in a scenario, or None if the arc has failed."""

@@ -12,6 +12,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 
+from momlint.analysers.bridged.model.delays import path_time
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import may_follow
 from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
@@ -75,7 +76,7 @@ class Arrivals:
             for state, origins in frontier.items():
                 reached[state] |= origins
             nearby: dict[int, int] = defaultdict(int)
-            for move, origins in self._sent(frontier):
+            for move, origins in self.sent(frontier):
                 if not self._relay.is_hop(self._relay.arcs[move.passed.arc]):
                     nearby[move.target] |= origins
                 elif hops < limit:
@@ -89,7 +90,7 @@ class Arrivals:
             spots[copy.spot] |= origins
         return spots, needed
 
-    def _sent(self, frontier: dict[int, int]) -> Iterator[tuple[Move, int]]:
+    def sent(self, frontier: dict[int, int]) -> Iterator[tuple[Move, int]]:
         """Yield each move that leaves some states, with the origins whose messages take it."""
         graph = self.search.graph
         entered: dict[Junction, dict[Group, int]] = defaultdict(lambda: defaultdict(int))
@@ -199,10 +200,13 @@ class Leaves:
     def __init__(self, relay: Relay) -> None:
         self._relay = relay
 
-    def distinct(self, found: TopicClass, origins: int, spots: Iterable[Spot]) -> Iterator[int]:
+    def distinct(
+        self, found: TopicClass, origins: int, spots: Iterable[Spot], *, is_timed: bool = False
+    ) -> Iterator[int]:
         """Yield the origins of a claim about `spots`, but only two of the leaves that forward a class in the same way.
 
         Their messages are in the same state at the hub, except that each cannot return to its own leaf.
+        If the claim `is_timed`, they also get there at the same time.
         """
         seen: Counter[object] = Counter()
         returning = {broker for broker, topic in spots if topic != Rewritten()}
@@ -211,7 +215,8 @@ class Leaves:
             key: object = origin
             if steps and origin in self._brokers and origin not in returning:
                 arc = self._relay.arcs[steps[0].arc]
-                key = steps[0].topic, arc.head, arc.counter, arc.unguarded
+                time = path_time(self._relay, origin, [arc]) if is_timed else None
+                key = steps[0].topic, arc.head, arc.counter, arc.unguarded, time
             seen[key] += 1
             if seen[key] <= 2:
                 yield origin

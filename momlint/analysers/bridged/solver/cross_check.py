@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.bridged.model.delays import Time
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import TopicFamily
 from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
@@ -27,8 +28,10 @@ from momlint.analysers.bridged.solver.smt_flow import (
     OutageLink,
     OutageQuery,
     Place,
+    TimeBudget,
     UnrolledHop,
     named,
+    time_budget,
     trees_script,
     unroll,
     unroll_hops,
@@ -159,7 +162,7 @@ class CrossCheck:
         # The cached answers of the solver, with one dictionary for each kind of query.
         self._answers: dict[tuple[HopGraph, bool], list[int] | None] = {}
         self._delivering: dict[tuple[HopGraph, Claims], bool] = {}
-        self._required: dict[tuple[HopGraph, Claims, Claims, frozenset[int], int], bool] = {}
+        self._required: dict[tuple[HopGraph, Claims, Claims, frozenset[int], int, TimeBudget | None], bool] = {}
         self._outages: dict[tuple[OutageQuery, tuple[bool, ...]], bool] = {}
         self._holding: dict[tuple[SpecQuery, bool], bool] = {}
         self._orders: dict[tuple[OrderQuery, tuple[OrderClaim, ...]], bool] = {}
@@ -221,18 +224,21 @@ class CrossCheck:
         hops: int | None,
         *,
         every_choice: bool = False,
+        time_limit: Time | None = None,
     ) -> None:
         """Confirm claims about the copies of a class that cross at most `hops` links, or about all if that is None.
 
-        With `every_choice`, a message arrives only if it does so under every choice and in every order.
+        With `every_choice`, a message arrives only if it does so under every choice and in every order. With a
+        `time_limit` in place of `hops`, only the copies that meet it count.
         """
+        has_budget = hops is not None or time_limit is not None
 
         def agrees() -> bool:
             flow, first_hop, crossed, numbered = _unroll_claims(relay, found, claims)
+            origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
             if meets_race(relay, found):
-                if hops is not None:
+                if has_budget:
                     raise _NotEncoded
-                origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
                 query, _ = order_query(relay, flow, [(origin, _UNCHANGED) for origin in origins], crossed)
                 stated = (
                     arrival_claim(*nodes, arrives=claim.arrives, in_every_order=every_choice)
@@ -248,7 +254,8 @@ class CrossCheck:
                 for node, hop in enumerate(crossed, first_hop)
                 if hops is not None and relay.is_hop(relay.arcs[hop.step.arc])
             )
-            key = flow, arriving, absent, counted, hops or 0
+            budget = None if time_limit is None else time_budget(relay, origins, crossed, len(flow.sources), time_limit)
+            key = flow, arriving, absent, counted, hops or 0, budget
             if key not in self._required:
                 session = self._open(flow.requirement_script(*key[1:]))
                 are_absent = (session.find(name) is not None for name in named("a", range(len(absent))))
@@ -260,8 +267,10 @@ class CrossCheck:
             properties.append(Property.FORBIDDEN_DELIVERY)
         if hops is not None:
             properties.append(Property.BUDGETS)
+        if time_limit is not None:
+            properties = [Property.BUDGETS]
         starts = [(origin, _UNCHANGED) for claim in claims for origin in claim.origins]
-        stated = hops, every_choice, [(len(claim.targets), claim.arrives) for claim in claims]
+        stated = hops, has_budget, every_choice, [(len(claim.targets), claim.arrives) for claim in claims]
         subject = phrase("on-topic", example=relay.language.text(found.example))
         self._ask(subject, agrees, properties, _fingerprint(relay, found, starts, stated))
 
@@ -471,6 +480,8 @@ class CrossCheck:
         return model.true(named("t", range(len(flow.places)))) if counting else []
 
     def _open(self, script: str, *, most_true: bool = False, rlimit: int = _DEFAULT_RLIMIT) -> SolverSession:
+        if not has_integers(self._engines.solver) and "(set-logic QF_IDL)" in script:
+            raise GaveUp(f"{self._engines.solver} has no integers, which a latency budget needs")
         timeout = self._engines.timeout
         if self._engines.engine == "smt":
             rlimit = smt.RLIMIT

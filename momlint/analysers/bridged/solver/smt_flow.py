@@ -10,9 +10,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from math import lcm
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.delays import Time, arc_time, processing_time
 from momlint.analysers.bridged.model.forks import Fork
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.ports import TopicFamily
@@ -64,6 +66,24 @@ class OutageQuery(NamedTuple):
         """Return the SMT-LIB script."""
         hops = dict(enumerate(self.hops, self.first_hop))
         return template("relay_outage.smt2.j2").render(self._asdict(), hops=hops)
+
+
+class TimeBudget(NamedTuple):
+    """The time that each node of a flow adds, and the `limit` of a path. The unit makes them all whole numbers."""
+
+    delays: tuple[int, ...]
+    limit: int
+
+
+def time_budget(
+    relay: Relay, origins: Iterable[int], hops: Iterable[UnrolledHop], size: int, limit: Time
+) -> TimeBudget:
+    """Return the budget of a flow with `size` nodes. The nodes that bundle hops take no time."""
+    delays = [processing_time(relay, origin) for origin in origins]
+    delays += (arc_time(relay, relay.arcs[hop.step.arc]) for hop in hops)
+    delays += [0] * (size - len(delays))
+    scale = lcm(limit.denominator, *{delay.denominator for delay in delays})
+    return TimeBudget(tuple(int(delay * scale) for delay in delays), int(limit * scale))
 
 
 class HopGraph(NamedTuple):
@@ -118,11 +138,13 @@ class HopGraph(NamedTuple):
         """Return a script that has a model if a claim is false."""
         return template("relay_delivery.smt2.j2").render(sources=self.sources, claims=claims)
 
-    def requirement_script(self, arriving: Claims, absent: Claims, counted: frozenset[int], hops: int) -> str:
-        """Return the script for claims about arrivals within `hops` of the `counted` nodes. See its template."""
+    def requirement_script(
+        self, arriving: Claims, absent: Claims, counted: frozenset[int], hops: int, budget: TimeBudget | None = None
+    ) -> str:
+        """Return the script for claims about arrivals within `hops` of the `counted` nodes, or a time `budget`."""
         claims = {"arriving": arriving, "absent": absent}
         return template("relay_requirement.smt2.j2").render(
-            sources=self.sources, decisions=self.decisions, counted=counted, layers=hops + 1, **claims
+            sources=self.sources, decisions=self.decisions, counted=counted, layers=hops + 1, budget=budget, **claims
         )
 
 

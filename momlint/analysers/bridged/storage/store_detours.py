@@ -102,12 +102,13 @@ class StalledRouteSearch(Survival):
     def _only_lost_in(self, stalled: Scenario, scenario: Scenario, requirements: Sequence[Requirement]) -> set[str]:
         """Return the names of the requirements that have a route which fails in `stalled` but not in `scenario`.
 
-        A route fails if its message is lost or takes too many hops. Raises `TooLarge` if a requirement is undecided.
+        A route fails if its message is lost or exceeds a budget. Raises `TooLarge` if a requirement is undecided.
         """
         # A colour exempts the routes that it disconnects by itself, but not those that a store does.
         connected = self.connected_in(scenario)
         after = self._violations(stalled, requirements, connected)
-        keys = {key for key, _ in (*after.undelivered, *after.too_far)} | {key for key, _, _ in after.stopped}
+        keys = {key for key, _ in (*after.undelivered, *after.too_far, *after.too_slow)}
+        keys |= {key for key, _, _ in after.stopped}
         suspects = [requirement for requirement in requirements if requirement.topic.name in keys]
         before = self._violations(scenario, suspects, connected) if suspects else after
         if self.undecided:
@@ -117,9 +118,10 @@ class StalledRouteSearch(Survival):
         for route, publishers in after.undelivered.items():
             if publishers & ~before.undelivered.get(route, 0):
                 lost.add(route[0])
-        for route, publishers in after.too_far.items():
-            if publishers & ~before.undelivered.get(route, 0) & ~before.too_far.get(route, 0):
-                lost.add(route[0])
+        for late, already_late in ((after.too_far, before.too_far), (after.too_slow, before.too_slow)):
+            for route, publishers in late.items():
+                if publishers & ~before.undelivered.get(route, 0) & ~already_late.get(route, 0):
+                    lost.add(route[0])
         return lost
 
 

@@ -5,21 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
-from momlint.base.phrasing import listed, phrase
-from momlint.findings import Affected, Draft
+from momlint.analysers.unmeasured_budgets import unmeasured_budgets
+from momlint.findings import Draft
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding for all such topics, at the first budget."""
-    if context.latencies is None or not (topics := context.latencies.unmeasured_topics()):
-        return
-    names = tuple(topic.name for topic in topics)
-    yield Draft(
-        "MOM603",
-        topics[0].latency_place,
-        phrase("budget-without-latencies", topics=listed(names)),
-        label="every route counts as 0 ms",
-        help="give the links a `latency_ms` or the brokers a `processing_ms`, or remove `max_latency_ms`",
-        affected=Affected(names),
-        data={"topics": tuple(sorted(names))},
-    )
+    if context.latencies is not None:
+        yield from unmeasured_budgets(context.latencies.unmeasured_topics())

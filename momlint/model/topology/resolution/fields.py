@@ -51,13 +51,8 @@ def _routed_fields(context: ResolutionContext) -> dict[str, list[Place]]:
             if f"{section}.{key}" in order:
                 uses.setdefault(f"{section}.{key}", []).append(Place(number, (section, key), "key"))
         for index, link in context.indexed(number, ("links",), model.links or ()):
-            for key, is_given in (("cost", link.cost != 1.0), ("latency_ms", link.latency_ms != 0.0)):
-                if is_given:
-                    uses.setdefault(key, []).append(Place(number, ("links", index, key), "key"))
-        for name, topic in (model.topics or {}).items():
-            if topic is not None and topic.max_latency_ms is not None:
-                place = Place(number, ("topics", name, "max_latency_ms"), "key")
-                uses.setdefault("max_latency_ms of topics", []).append(place)
+            if link.cost != 1.0:
+                uses.setdefault("cost", []).append(Place(number, ("links", index, "cost"), "key"))
     return uses
 
 

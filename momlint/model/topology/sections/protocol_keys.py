@@ -6,9 +6,9 @@ from typing import Final
 
 #: Section → the keys of its entries that apply only to routed topologies.
 ROUTED_KEYS: Final[dict[str, tuple[str, ...]]] = {
-    "links": ("cost", "latency_ms"),
+    "links": ("cost",),
     "brokers": (),
-    "topics": ("max_latency_ms",),
+    "topics": (),
 }
 #: Section → the keys of its entries that apply only to bridged topologies.
 BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {

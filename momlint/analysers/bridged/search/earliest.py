@@ -1,0 +1,141 @@
+"""Finds when the earliest copy of a message reaches each state, if every link takes its stated latency.
+
+For example, ``a`` reaches ``c`` directly in 30 ms, and through ``b`` in 5 + 5 ms. The earliest copy takes 10 ms. If the
+links to ``c`` are ``deduplicated``, only that copy travels on, although it has used one more hop.
+
+A set of origins is an integer with one bit per broker. See `orders` for nodes and stations.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from heapq import heappop, heappush
+from itertools import count
+from typing import NamedTuple
+
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.delays import Time, arc_time, processing_time
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.search.arrivals import Arrivals
+from momlint.analysers.bridged.search.orders import Orders
+from momlint.analysers.bridged.search.states import Junction, Move, Path, Spot
+
+#: The most ways to break the ties between the copies of one message.
+_MAX_TIE_BREAKS = 1_024
+
+
+class TimedCopy(NamedTuple):
+    """The time and the path of a copy."""
+
+    time: Time
+    path: Path
+
+
+def first_arrivals(relay: Relay, arrivals: Arrivals) -> Iterator[tuple[Time, Spot, int]]:
+    """Yield, in order of time, the origins whose first copy reaches a state at a spot. This ignores deduplication."""
+    reached = [0] * len(arrivals.search.copies)
+    due: dict[Time, dict[int, int]] = {}
+    times: list[Time] = []
+
+    def schedule(time: Time, state: int, origins: int) -> None:
+        if time not in due:
+            due[time] = defaultdict(int)
+            heappush(times, time)
+        due[time][state] |= origins
+
+    for state, origin in enumerate(arrivals.senders):
+        schedule(processing_time(relay, origin), state, 1 << origin)
+    while times:
+        now, frontier = heappop(times), {}
+        for state, origins in due.pop(now).items():
+            if new := origins & ~reached[state]:
+                reached[state] |= new
+                frontier[state] = new
+                yield now, arrivals.search.copies[state].spot, new
+        for move, origins in arrivals.sent(frontier):
+            if origins:
+                schedule(now + arc_time(relay, relay.arcs[move.passed.arc]), move.target, origins)
+
+
+def timed_runs(relay: Relay, orders: Orders, *, drops: bool) -> list[dict[Spot, TimedCopy]]:
+    """Return the earliest copy of one message at each spot. Raises `TooLarge`.
+
+    With `drops`, brokers drop later copies. Each way to break the ties between copies then has its own result.
+    """
+    results = []
+    cases = [frozenset[int]()]
+    known = set(cases)
+    for losers in cases:
+        run = _Run(relay, orders, losers, drops=drops)
+        if run.is_possible:
+            results.append(run.earliest)
+        for node in sorted(run.tied):
+            case = losers | {node}
+            if case not in known:
+                known.add(case)
+                cases.append(case)
+        if len(cases) > _MAX_TIE_BREAKS:
+            raise TooLarge
+    return results
+
+
+class _Run:
+    """One message's copies in order of time. The nodes in `losers` give way to another copy that arrives with them."""
+
+    def __init__(self, relay: Relay, orders: Orders, losers: frozenset[int], *, drops: bool) -> None:
+        self.earliest: dict[Spot, TimedCopy] = {}
+        self._relay, self._orders, self._losers, self._drops = relay, orders, losers, drops
+        #: The sender of each accepted node.
+        self._senders: dict[int, int | None] = {}
+        # For each station: when it accepts a copy, the nodes that could be first, and its accepted droppable node.
+        self._opened: dict[int, Time] = {}
+        self._contenders: dict[int, set[int]] = defaultdict(set)
+        self._winners: dict[int, int] = {}
+        self._refusals: list[tuple[int, Time]] = []
+        self._deliver()
+
+    @property
+    def is_possible(self) -> bool:
+        """Return whether each loser had a copy to give way to."""
+        return all(self._opened.get(station) == time for station, time in self._refusals)
+
+    @property
+    def tied(self) -> Iterator[int]:
+        """Yield the accepted nodes that could have lost a tie which affects other brokers."""
+        for station, winner in self._winners.items():
+            contenders = self._contenders[station]
+            if len(contenders) > 1 and any(self._orders.graph.junctions[node].moves for node in contenders):
+                yield winner
+
+    def _deliver(self) -> None:
+        relay, orders, ranks = self._relay, self._orders, count(1)
+        untaken: dict[Junction, list[Move]] = {}
+        waiting: list[tuple[Time, int, int, int | None, Path]] = []
+        waiting.append((processing_time(relay, orders.spots[0][0]), 0, 0, None, ()))
+        while waiting:
+            time, _, node, sender, path = heappop(waiting)
+            if node in self._senders or (self._drops and not self._accept(node, sender, time)):
+                continue
+            self._senders[node] = sender
+            self.earliest.setdefault(orders.spots[node], TimedCopy(time, path))
+            for move in orders.graph.new_moves(node, untaken):
+                arrival = time + arc_time(relay, relay.arcs[move.passed.arc])
+                heappush(waiting, (arrival, next(ranks), move.target, node, (*path, move.passed)))
+
+    def _accept(self, node: int, sender: int | None, time: Time) -> bool:
+        """Record the arrival of a copy, and return whether its broker accepts it."""
+        station, is_droppable = self._orders.stations[node], self._orders.nodes[node].is_droppable
+        if station in self._opened and (self._opened[station] < time or self._has_visited(sender, station)):
+            return not is_droppable
+        if node in self._losers:
+            self._refusals.append((station, time))
+            return False
+        self._opened[station] = time
+        self._contenders[station].add(node)
+        return not is_droppable or self._winners.setdefault(station, node) == node
+
+    def _has_visited(self, node: int | None, station: int) -> bool:
+        while node is not None and self._orders.stations[node] != station:
+            node = self._senders[node]
+        return node is not None
