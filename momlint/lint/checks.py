@@ -191,7 +191,8 @@ def _with_rows(loaded: LoadedTopology, drafts: list[Draft]) -> Iterable[Draft]:
         return drafts
     from momlint.model.topology.row_evidence import RowEvidence
 
-    return map(RowEvidence(loaded.topology, loaded.origins).added_to, drafts)
+    evidence = RowEvidence(loaded.topology, loaded.origins)
+    return map(evidence.added_to, evidence.merged(drafts))
 
 
 def _omitted(drafts: Iterable[Draft], kept: Iterable[Draft]) -> Iterator[Draft]:

@@ -95,6 +95,7 @@ def _of_bridges(record: Mapping[str, Any], folder: str) -> str:
             (client.hop.writable if client.role == "publishers" else client.hop.readable) is None for client in clients
         ),
         "`never`": any(topic.forbids for topic in topology.topics),
+        "`max_latency_ms`": any(topic.has_latency_budget for topic in topology.topics),
         "`durable`": any(topic.durable for topic in topology.topics),
         "delivery after `failures`" if stores else "`failures`": topology.colours_declared
         or topology.tolerate is not None,

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Hashable, Sequence
 from dataclasses import replace
 from itertools import pairwise
 
-from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.topology.resolved import Link, Topology
 from momlint.model.topology.short_forms.origins import Origins
 
@@ -27,6 +28,18 @@ class RowEvidence:
             if not link.one_way:
                 back = link.latency_ms if link.latency_ms_back is None else link.latency_ms_back
                 self._hops.setdefault((head, tail), []).append((back, link))
+
+    def merged(self, drafts: Sequence[Draft]) -> list[Draft]:
+        """Join the findings that exceed one written latency budget through the same cell. The slowest one stays."""
+        groups: dict[Hashable, list[Draft]] = {}
+        for position, draft in enumerate(drafts):
+            key: Hashable = position
+            slowest = self._slowest_cell(draft.witness) if draft.code == "MOM601" and draft.witness else None
+            if slowest is not None:
+                budget = self._origins.written(draft.place), draft.data["allowed_ms"]
+                key = budget, self._origins.cell_of(slowest.place)
+            groups.setdefault(key, []).append(draft)
+        return [group[0] if len(group) == 1 else _slowest_for_all(group) for group in groups.values()]
 
     def added_to(self, draft: Draft) -> Draft:
         """Return a finding with the slowest cell of its path, or with the row of the end that has fewer links."""
@@ -54,3 +67,10 @@ class RowEvidence:
             if self._origins.cell_of(self._places[end]):
                 return RelatedDraft(self._places[end], f"the row of `{end}`")
         return None
+
+
+def _slowest_for_all(drafts: Sequence[Draft]) -> Draft:
+    slowest = max(drafts, key=lambda draft: float(str(draft.data["takes_ms"])))
+    impacts = [draft.affected for draft in drafts if draft.affected]
+    topics = dict.fromkeys(topic for impact in impacts for topic in impact.topics)
+    return replace(slowest, affected=Affected(tuple(topics), sum(impact.pairs for impact in impacts)))

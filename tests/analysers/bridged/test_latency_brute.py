@@ -14,10 +14,11 @@ from tests.analysers.bridged.timed_walker import Estate, fleet, measured, random
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
+RULES = ["MOM102", "MOM502", "MOM6", "MOM9"]
 
 
 def checked(estate: Estate, engine: str = "auto") -> momlint.Report:
-    report = momlint.check_text(json.dumps(estate, indent=1), "topology.yaml", engine=engine, ignore=["MOM501"])
+    report = momlint.check_text(json.dumps(estate, indent=1), "topology.yaml", engine=engine, select=RULES)
     faults = [finding.message for finding in report.findings if finding.code in ("MOM102", "MOM901", "MOM902")]
     assert not faults, json.dumps(estate)
     return report
@@ -48,7 +49,7 @@ def test_small_topologies_agree_with_the_walker() -> None:
 @pytest.mark.parametrize("extra_ms", [0.5, 10.5], ids=["after a failure", "normally"])
 @pytest.mark.exhaustive(3)
 def test_the_reductions_keep_the_one_slow_leaf(shape: str, key: str, extra_ms: float) -> None:
-    leaves = SAMPLE_FROM + 10 if shape == "up" and extra_ms > 10 else 120
+    leaves = SAMPLE_FROM + 10 if ALL and shape == "up" and extra_ms > 10 else 120
     assert leaves * leaves > PRUNE_FROM
     estate = fleet(leaves, shape)
     odd = estate["links"][77] if key == "latency_ms" else estate["brokers"]["leaf77"]
