@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
+import momlint
 from momlint.analysers.bridged.choices import timing
 from momlint.analysers.bridged.search import earliest
-from tests.support.repositories import check, run, write
+from tests.support.repositories import run, write
 
 pytestmark = pytest.mark.slow
 
@@ -73,7 +74,7 @@ def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def overruns(text: str) -> list[object]:
     """Return the time of each exceeded budget, and the code of any other finding."""
     write({"topology.yaml": text})
-    return [finding.data.get("takes_ms", finding.code) for finding in check("topology.yaml").findings]
+    return [finding.data.get("takes_ms", finding.code) for finding in momlint.check(["topology.yaml"], engine="auto").findings]
 
 
 @pytest.mark.parametrize(
