@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from momlint.analysers.bridged.asking import DISAGREEMENT, CheckRunner
 from momlint.analysers.bridged.claims import forbidden_claims, survival_claims
+from momlint.analysers.bridged.credits import credits_of
 from momlint.analysers.bridged.unanswered import unanswered
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
@@ -23,7 +24,7 @@ from momlint.base.clock import with_timer_paused
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft, Problem, Proof, Summary
-from momlint.findings.verdict import Credit, Property, add_credit, counted_credit
+from momlint.findings.verdict import Property
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
@@ -565,28 +566,17 @@ class _BridgedAnalysis:
                 claims=claims | survivors,
                 assumed=dict.fromkeys(sorted(self.assumed - self._settled), 0),
                 checked=frozenset(name for name, is_checked in checked.items() if is_checked),
-                credits=self._credits(name for name, is_checked in checked.items() if is_checked),
+                credits=credits_of(
+                    (name for name, is_checked in checked.items() if is_checked),
+                    self.outcomes,
+                    self.request.engine,
+                    specifications=self._specifications,
+                    confirmed=self._confirmed_specifications,
+                ),
                 gaps=tuple(self.gaps),
             ),
             unanswered(topology.place, self.undecided, self.disagreements),
         )
-
-    def _credits(self, checked: Iterable[Property]) -> dict[Property, Credit]:
-        """Return the engines that answered the queries of each checked property."""
-        recorded = dict(self.outcomes.queries.credits) if self.outcomes is not None else {}
-        by_graph = Credit(("graph",))
-        # Each failure scenario repeats the queries of delivery.
-        add_credit(recorded, [Property.FAULT_TOLERANCE], recorded.get(Property.DELIVERY, by_graph))
-        confirmed = self._confirmed_specifications
-        if self.request.engine == "nusmv":
-            recorded[Property.SPECIFICATIONS] = Credit(("ctl", "nusmv") if confirmed else ("ctl",))
-        else:
-            engines = ("ctl", "smt") if confirmed else ("ctl",)
-            recorded[Property.SPECIFICATIONS] = counted_credit(engines, solved=confirmed, asked=self._specifications)
-        if self.outcomes is not None:
-            for name, work in sorted(self.outcomes.queries.trusted):
-                recorded[name] = recorded.get(name, by_graph).trusting(work)
-        return {name: recorded.get(name, by_graph) for name in checked}
 
 
 def _plain_keys(relay: Relay) -> set[str]:

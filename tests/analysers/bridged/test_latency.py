@@ -74,7 +74,10 @@ def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def overruns(text: str) -> list[object]:
     """Return the time of each exceeded budget, and the code of any other finding."""
     write({"topology.yaml": text})
-    return [finding.data.get("takes_ms", finding.code) for finding in momlint.check(["topology.yaml"], engine="auto").findings]
+    return [
+        finding.data.get("takes_ms", finding.code)
+        for finding in momlint.check(["topology.yaml"], engine="auto").findings
+    ]
 
 
 @pytest.mark.parametrize(
