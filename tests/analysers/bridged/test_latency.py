@@ -9,7 +9,12 @@ import pytest
 
 import momlint
 from momlint.analysers.bridged.choices import timing
+from momlint.analysers.bridged.deliveries.lone_subscribers import lone_verdicts
+from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
+from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.search import earliest
+from tests.analysers.bridged.engines import topology_of
 from tests.support.repositories import run, write
 
 pytestmark = pytest.mark.slow
@@ -100,6 +105,22 @@ def test_only_the_first_copy_passes_deduplication(direct: str, expected: list[st
 def test_too_many_ties_leave_the_budget_undecided(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(earliest, "_MAX_TIE_BREAKS", 1)
     assert overruns(RACE.replace("DIRECT", "4")) == ["MOM901"]
+
+
+def test_a_lone_subscriber_loses_the_fast_path_that_another_demands() -> None:
+    text = """momlint: 1
+brokers: [a, b, c]
+routing: {protocol: relay}
+links:
+  - {from: a, to: b, latency_ms: 1, demand_hops: 1}
+  - {from: b, to: c, latency_ms: 1, demand_hops: 1, deduplicated: true}
+  - {from: a, to: c, latency_ms: 50, deduplicated: true}
+topics: {t: {publishers: [a], subscribers: [b, c], max_latency_ms: 10}}
+"""
+    assert overruns(text) == []  # In a topology file, all subscribers count as present.
+    relay = relay_of(topology_of(text))
+    (alone,) = lone_verdicts(relay, requirements_of(relay), static_links=())
+    assert [draft.data["takes_ms"] for draft in requirement_drafts(alone)] == ["50"]
 
 
 def test_a_slow_row_gets_one_finding() -> None:

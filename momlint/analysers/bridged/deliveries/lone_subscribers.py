@@ -37,7 +37,8 @@ def lone_drafts(
     by_place: dict[Place, Draft] = {}
     topics: dict[Place, list[str]] = defaultdict(list)
     for verdict in lone_verdicts(outcomes.relay, requirements, static_links, outcomes.cross_check):
-        ledger.violate("MOM803", verdict.violated)
+        ledger.violate("MOM803", replace(verdict, too_slow={}).violated)
+        ledger.violate("MOM601", verdict.slowest)
         for draft in requirement_drafts(verdict):
             by_place.setdefault(draft.place, draft)
             topics[draft.place] += draft.affected.topics if draft.affected else ()
@@ -54,9 +55,10 @@ def lone_verdicts(
     static_links: Collection[str],
     cross_check: CrossCheck | None = None,
 ) -> Iterator[DeliveryVerdict]:
-    """Yield a verdict for each subscribing broker that loses messages alone. Raises `TooLarge` or `ReplayError`.
+    """Yield a verdict for each subscribing broker that alone loses messages or exceeds a latency budget.
 
-    `static_links` holds link ids. The declared ``subscriptions`` still create demand.
+    `static_links` holds link ids. The declared ``subscriptions`` still create demand. Raises `TooLarge` or
+    `ReplayError`.
     """
     if not _may_limit_demand(relay):
         return
@@ -69,7 +71,7 @@ def lone_verdicts(
         wanted = (*others, *(need._replace(required=False) for need in needs))
         alone = replace(relay, topology=without_topics, wanted=wanted)
         verdict = check_requirements(alone, cross_check, requirements=own)
-        if verdict.undelivered:
+        if verdict.undelivered or verdict.too_slow:
             yield replace(verdict, relay=replace(relay, wanted=(*others, *needs)))
 
 
