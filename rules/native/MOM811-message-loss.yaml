@@ -27,6 +27,10 @@ verdict:
       refutes: [links]
       doubts: [delivery]
       link: broken
+    xml-hop-limit-ignored:
+      refutes: []
+      doubts: [delivery]
+      link: doubted
     checkpoint-policy-differs:
       unaffected: The topics are still replicated.
 why: >-
@@ -37,6 +41,7 @@ why: >-
   bridge or divert whose messages have a routing type that the target address lacks.
   It reports a MirrorMaker checkpoint connector whose replication policy differs from that of its source connector.
   After a failover, consumers then skip or repeat messages.
+  It reports a chain of core address federations, because Artemis 2.57 ignores their `max-hops` in XML.
   It reports an EMQX action whose topic uses `${topic}`, if the rule does not select that field.
   It reports a link or a broker whose size limit is below the limit of the brokers before and after it.
   On AWS, it reports a dead-letter queue whose policy, key or FIFO settings refuse its sender, and a function's failure

@@ -155,6 +155,4 @@ def test_artemis_addresses():
                 delivered, expected = driver.delivered(files, routes), proved(files, routes)
                 if delivered != expected or not delivered:
                     disagreements[kind, limits] = {"delivered": delivered, "proved": expected}
-    # These brokers ignore `max-hops` in the XML of a core federation, so momlint reports a gap.
-    second_hop_lost = {"delivered": {"t.near"}, "proved": set()}
-    assert disagreements == {("federation", "22"): second_hop_lost, ("federation", "12"): second_hop_lost}
+    assert disagreements == {}

@@ -11,13 +11,12 @@ from collections import defaultdict
 from momlint.base.phrasing import phrase
 from momlint.readers.products.artemis.ends import ArtemisBrokers
 from momlint.readers.products.artemis.model import BY_ADDRESS
-from momlint.source.gaps import Effect
 
 _ADVICE = "federate each pair of brokers directly, with a `max-hops` of 1, or use AMQP federation"
 
 
 def report_chains(brokers: ArtemisBrokers) -> None:
-    """Record a gap at each ``max-hops`` in XML that would admit the federated messages of a third broker."""
+    """Warn of each ``max-hops`` in XML that would admit the federated messages of a third broker."""
     if not brokers.linker.manifest.declares_interest:
         return
     federated = [(broker, route) for broker, _ in brokers for route in broker.routes if route.counter == BY_ADDRESS]
@@ -29,4 +28,4 @@ def report_chains(brokers: ArtemisBrokers) -> None:
         sender, receiver = brokers.ends(broker, route)
         is_in_xml = not broker.file_of(route.at).endswith((".properties", ".json"))
         if route.max_hops != 1 and is_in_xml and senders[sender] - {receiver}:
-            broker.incomplete(route.at, phrase("xml-hop-limit-ignored"), _ADVICE, effect=Effect.BLOCK)
+            broker.report("MOM811", route.at, phrase("xml-hop-limit-ignored"), _ADVICE, label="may have no effect")
