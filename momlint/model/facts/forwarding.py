@@ -25,7 +25,7 @@ class Forwarding(NamedTuple):
 
 
 FEDERATION_HOPS: Final = 1
-#: Add a product only if a test confirms its row on real brokers.
+#: Add a product only if real brokers confirm its row. Qpid's use of uplinks follows its source.
 FORWARDING: Final[Mapping[str, Forwarding]] = {
     "mosquitto": Forwarding("relay", "mqtt", {"split_horizon": "connection"}),
     "nats": Forwarding("relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True),

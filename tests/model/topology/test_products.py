@@ -87,6 +87,9 @@ def test_two_directions_share_a_leaf_connection():
     links = "[[b, c], {from: a, to: b, connection: up}, {from: b, to: a, connection: %s}]"
     assert "one-hub" in dict(checked("product: nats", links % "up").verdict.assumptions)
     assert codes(checked("product: nats", links % "down")) == ["MOM206 error"]
+    _, hidden = run("check", "topology.yaml", "--ignore", "MOM206")
+    assert "Proved" not in hidden
+    assert "error[" not in hidden
 
 
 @pytest.mark.parametrize(("product", "expected"), [("mosquitto", []), ("zenoh", ["MOM206 error"])])

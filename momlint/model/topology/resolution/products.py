@@ -23,6 +23,8 @@ def resolve_product(context: ResolutionContext, topology: Topology, deployed: Co
     for place, routing in _stating(context, "product", written):
         product = topology.product = str(routing.product)
         topology.uplinks = FORWARDING[product].uplinks
+        if place.document < written < len(context.documents):
+            topology.syntax = FORWARDING[product].syntax  # The files of routers state none. Any stated one comes later.
         if deployed and topology.links and product not in deployed and place.document < written:
             message = phrase("product-not-deployed", product=product)
             context.drafts.append(Draft("MOM206", place, message, "correct or remove `product`"))
