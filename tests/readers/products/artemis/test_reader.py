@@ -27,7 +27,7 @@ FIRST = 5
 
 
 def topology(folder: Path, files: dict[str, str], more: str) -> list[tuple[str, str, int]]:
-    """Check the files with a closed manifest. Omit notes, and filters that the declared topics do not use."""
+    """Check the files with a closed manifest. Omit notes, unused filters and the warning about ``max-hops`` in XML."""
     for name, text in files.items():
         (folder / f"{name}.xml").write_text(text)
     manifest = folder / "estate.mom.yaml"
@@ -39,6 +39,7 @@ def topology(folder: Path, files: dict[str, str], more: str) -> list[tuple[str, 
         (finding.code, Path(finding.file).name, finding.span.start.line)
         for finding in report.findings
         if finding.severity is not Severity.NOTE and finding.code != "MOM805"
+        if finding.reason != "xml-hop-limit-ignored"
     ]
 
 
