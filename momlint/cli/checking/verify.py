@@ -180,6 +180,8 @@ def _sentence(accepted: VerifiedRecord) -> str:
             )
     sentence = f"{accepted.file}: `{accepted.topology}`: {', '.join(clauses)}"
     uncovered = ["`takeover`"] if accepted.has_takeover else []
+    if accepted.has_other_uplinks:
+        uncovered.append("uplinks other than the best")
     if shown.unspoken is None:
         uncovered.append("tolerated states without a scenario (too many)")
     elif shown.unspoken:

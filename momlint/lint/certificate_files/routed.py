@@ -20,6 +20,7 @@ from momlint.analysers.routed.certificate.form import (
 )
 from momlint.base.access import Access, read_regular
 from momlint.base.errors import UsageError
+from momlint.model.topology.uplinks import needs_each_uplink
 from momlint.readers.inputs.opening import open_file
 
 if TYPE_CHECKING:
@@ -39,6 +40,8 @@ class VerifiedRecord:
     topology: str
     shown: ProvedCounts
     has_takeover: bool = False
+    #: With ``uplinks: one``, the record covers only the best uplink of each edge.
+    has_other_uplinks: bool = False
 
 
 def read_records(path: str) -> list[dict[str, Any]]:
@@ -56,10 +59,13 @@ def accept(record: Mapping[str, Any], folder: str) -> VerifiedRecord:
     topology = loaded.topology
     assert topology is not None
     try:
-        return VerifiedRecord(main, topology.name, check_record(topology, record), has_takeover=bool(topology.takeover))
+        shown = check_record(topology, record)
     except InvalidCertificate as error:
         advice = _LEGACY_ADVICE if is_legacy(record) else ""
         raise InvalidCertificate(f"{main}: `{topology.name}`: {error}{advice}") from error
+    return VerifiedRecord(
+        main, topology.name, shown, has_takeover=bool(topology.takeover), has_other_uplinks=needs_each_uplink(topology)
+    )
 
 
 def open_record(record: Mapping[str, Any], folder: str) -> tuple[str, LoadedTopology]:

@@ -24,7 +24,6 @@ from momlint.analysers.routed.certificate.form import (
 )
 from momlint.analysers.routed.certificate.given import NO_HOP, CheckerInput, Ints, States
 from momlint.analysers.routed.certificate.verify import verify
-from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
@@ -41,8 +40,6 @@ def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:
       no-failure state if they heal. With ``shortest-path``, it is every state if there are static routes or next hops
       do not react to failures.
     """
-    if needs_each_uplink(topology):
-        raise InvalidCertificate("a certificate covers only the best uplink of each edge, and not `uplinks: one`")
     # A legacy record covers fewer states, but each of them must pass the same checks.
     states = States.of(topology, colours_only=is_legacy(data))
     record = read_record(data, len(topology.brokers), len(states.failed))

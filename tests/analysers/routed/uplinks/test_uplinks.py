@@ -130,8 +130,10 @@ def test_the_diagram_shows_the_lost_route():
 @pytest.mark.slow
 def test_certificates_models_and_plans_say_what_they_omit(capsys):
     write({"topology.yaml": LINKED})
-    _, text = run("check", "topology.yaml", "--certificate", "proof.json")
-    assert "not `uplinks: one`" in text + capsys.readouterr().err
+    run("check", "topology.yaml", "--certificate", "proof.json")
+    code, text = run("verify", "proof.json")
+    assert code == 0
+    assert "not covered: uplinks other than the best" in " ".join(text.split())
     assert "uplinks" in run("render", "topology.yaml", "--to", "smt2")[1].splitlines()[1]
     assert run("plan", "topology.yaml", "--in-place")[0] == 0
     assert "cannot prove it with `uplinks: one`" in capsys.readouterr().err
