@@ -101,6 +101,11 @@ def without_lines(message: str) -> str:
     return re.sub(r"\b(lines?) [0-9]+(?:(?:, | and )[0-9]+)*", r"\1", message)
 
 
+def without_suggestion(message: str) -> str:
+    """Remove the suggested name from a released wording, because another release may suggest another name or none."""
+    return re.sub(r"; did you mean `[^`]*`\?", "", message)
+
+
 @cache
 def table(release: str) -> dict[str, Any]:
     """Return the frozen table of a release."""

@@ -15,7 +15,7 @@ from typing import Any, TypeAlias
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_regular, reason
 from momlint.base.errors import UsageError
-from momlint.compat.wording import without_lines, wordings
+from momlint.compat.wording import without_lines, without_suggestion, wordings
 from momlint.findings import Draft, Finding
 
 #: The version of the file format.
@@ -133,7 +133,7 @@ def _stored(text: str) -> str:
 def _key_text(about: str | Mapping[str, Any]) -> str:
     from momlint.compat.addresses import normalise_addresses
 
-    return _text(normalise_addresses(about))
+    return _text(normalise_addresses(without_suggestion(about) if isinstance(about, str) else about))
 
 
 def _text(about: Any) -> str:
