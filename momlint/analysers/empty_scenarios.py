@@ -9,6 +9,8 @@ from momlint.findings import Draft, Witness
 from momlint.model.topology.resolved import Colour, Topology
 from momlint.model.topology.takeover import ROLES
 
+_ACCEPT = "accept the outage with `# momlint: ignore[MOM503]` on this line"
+
 
 def empty_colour(colour: Colour, stranded: Sequence[str]) -> Draft:
     """Return the finding for a colour. `stranded` names its failed brokers whose clients nothing takes over."""
@@ -19,7 +21,7 @@ def empty_colour(colour: Colour, stranded: Sequence[str]) -> Draft:
         "MOM503",
         colour.place.key,
         phrase("empty-scenario", colour=colour.name),
-        help=f"{advice}, or remove the scenario",
+        help=f"{advice}, or {_ACCEPT}",
         witness=Witness(colour=colour.name),
         label="every required route is exempt",
         data={"colour": colour.name},
@@ -51,6 +53,6 @@ def empty_tolerance(topology: Topology) -> Draft:
         "MOM503",
         topology.tolerate.place or topology.place,
         phrase("empty-tolerance"),
-        help="name the broker that serves a failed broker's clients under `failures.takeover`, or remove `tolerate`",
+        help=f"name the broker that serves a failed broker's clients under `failures.takeover`, or {_ACCEPT}",
         label="each failure stops a publisher or subscriber of every route",
     )

@@ -15,6 +15,8 @@ _MAX_COMPARED: Final = 200
 #: Comparing with more names than this takes longer than the hint is worth.
 _MAX_NAMES = 20_000
 _ALIKE = 0.6
+#: Unrelated words, such as ``direction`` and ``connection``, stay below this ratio.
+_VERY_ALIKE: Final = 0.8
 
 
 def distance(first: str, second: str) -> int:
@@ -49,16 +51,17 @@ def closest(written: str, names: Collection[str]) -> str | None:
 
 
 def most_alike(written: str, names: Iterable[str], alike: float = _ALIKE) -> str | None:
-    """Like `nearest`, but case matters, the last name in sorted order wins a tie, and all names are compared."""
+    """Return the name with the highest ratio. Case matters, and the last name in sorted order wins a tie."""
     from difflib import get_close_matches
 
     return next(iter(get_close_matches(written, names, 1, alike)), None)
 
 
 def nearest(name: str, names: Collection[str], alike: float = _ALIKE) -> str | None:
-    """Return the name most similar to `name`, or None if no Ratcliff/Obershelp ratio reaches `alike`.
+    """Return the name that `name` probably stands for, or None. Its Ratcliff/Obershelp ratio must reach `alike`.
 
-    The comparison ignores case, and the first name wins a tie. With more than 20,000 names, the result is None.
+    The comparison ignores case. A swap of two letters comes first, and the first name wins a tie. With more than 20,000
+    names, the result is None.
     """
     if len(names) > _MAX_NAMES:
         return None
@@ -66,17 +69,40 @@ def nearest(name: str, names: Collection[str], alike: float = _ALIKE) -> str | N
     from difflib import SequenceMatcher
 
     matcher: SequenceMatcher[str] = SequenceMatcher(autojunk=False)
-    matcher.set_seq2(name.casefold())
-    best, best_ratio = None, alike
+    written = name.casefold()
+    matcher.set_seq2(written)
+    best, best_ratio, swapped = None, alike, None
     for candidate in names:
-        matcher.set_seq1(candidate.casefold())
+        meant = candidate.casefold()
+        if meant == written:
+            return candidate
+        matcher.set_seq1(meant)
         # The quick ratios are upper bounds.
         if min(matcher.real_quick_ratio(), matcher.quick_ratio()) < best_ratio:
             continue
         ratio = matcher.ratio()
-        if ratio > best_ratio or (best is None and ratio >= best_ratio):
-            best, best_ratio = candidate, ratio
-    return best
+        if swapped is None and ratio >= alike and _is_swap(written, meant):
+            swapped = candidate
+        if ratio > best_ratio or (best is None and ratio == best_ratio):
+            best = candidate if ratio >= _VERY_ALIKE or _may_stand_for(written, meant) else None
+            best_ratio = ratio
+    return swapped or best
+
+
+def _is_swap(written: str, meant: str) -> bool:
+    """Return whether two words differ only in the order of two neighbouring letters."""
+    if len(written) != len(meant):
+        return False
+    differing = [index for index, letter in enumerate(written) if letter != meant[index]]
+    return len(differing) == 2 and differing[1] == differing[0] + 1 and sorted(written) == sorted(meant)
+
+
+def _may_stand_for(written: str, meant: str) -> bool:
+    """Return whether one name is a part of the other, has only words of it, or is a typing error for it."""
+    short, long = sorted((written, meant), key=len)
+    if short in long or set(WORD.findall(short)) <= set(WORD.findall(long)):
+        return True
+    return len(long) <= _MAX_COMPARED and is_near(written, meant, 2 if len(short) > _SHORTEST else 1)
 
 
 def looks_like(name: str, names: Collection[str]) -> float:

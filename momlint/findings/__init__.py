@@ -162,6 +162,8 @@ class RepairEdit(NamedTuple):
     outward: bool | None = None
     hops: int | None = None
     into: Place | None = None
+    #: The new hop counter to which `hops` applies, if any.
+    counter: str = ""
 
 
 class Repair(NamedTuple):

@@ -33,7 +33,6 @@ from momlint.source.gaps import Aspect, Effect, has_aspect, has_effect, is_bound
 
 if TYPE_CHECKING:
     from momlint.model.network.linking import Assumption
-    from momlint.model.topology.load import LoadedTopology
     from momlint.readers.inputs.opened import Opened
 
 
@@ -42,8 +41,6 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     result.had_extra_copies = bool(_extra_copies(result.findings))
     _add_suppressed_notes(result, opened, options)
     _add_linkless_gaps(result, opened, options)
-    if opened.topologies and all(map(_may_lack_rows, opened.topologies)):
-        withdraw_missing_paths(result, FileResult())
     analysis_gaps, as_read = result.proof.gaps, [*result.findings]
     gaps = [*raw_gaps(opened, opened.topologies, analysis_gaps)]
     if not gaps:
@@ -72,14 +69,6 @@ def account_for_gaps(result: FileResult, opened: Opened, options: Options, servi
     result.summary.complete &= not gaps
     result.proof.may_loop &= bool(gaps)
     return result
-
-
-def _may_lack_rows(loaded: LoadedTopology) -> bool:
-    """Return whether a reported mistake may have dropped the links of some rows from a bridged topology."""
-    topology = loaded.topology
-    return (
-        topology is not None and topology.protocol == "relay" and loaded.has_tables and "links" in topology.incomplete
-    )
 
 
 def _add_linkless_gaps(result: FileResult, opened: Opened, options: Options) -> None:

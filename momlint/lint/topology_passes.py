@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from momlint.analysers.interface import FleetServices
+from momlint.findings.meaning import Hypothesis
 from momlint.lint.checks import run_checks
 from momlint.lint.options import Options
 from momlint.lint.precedence import without_superseded
@@ -32,6 +33,27 @@ def check_variant(
     for adjust in TOPOLOGY_PASSES:
         result = adjust(result, opened, options, services)
     return result
+
+
+def account_for_refused_links(
+    result: FileResult, opened: Opened, options: Options, services: FleetServices
+) -> FileResult:
+    """Withdraw the findings that another link could make untrue, if a reported mistake may have dropped a link."""
+    for loaded, part in _parts(result, opened):
+        if _may_lack_links(loaded) and not part.is_only_delivery:
+            part.findings = [
+                finding for finding in part.findings if Hypothesis.MORE_ROUTES not in finding.meaning.withdrawn_by
+            ]
+    return result
+
+
+def _may_lack_links(loaded: LoadedTopology) -> bool:
+    """Return whether a bridged topology may lack a written link. The routed checks test this themselves."""
+    topology = loaded.topology
+    if topology is None or topology.protocol != "relay" or "links" not in topology.incomplete:
+        return False
+    has_refused_entry = any("links" in checked.lost for checked in loaded.checked)
+    return loaded.configuration is None or loaded.has_tables or has_refused_entry
 
 
 def relate_to_requirements(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
@@ -90,6 +112,7 @@ def _parts(result: FileResult, opened: Opened) -> Iterable[tuple[LoadedTopology,
 
 
 TOPOLOGY_PASSES: Final[tuple[Pass, ...]] = (
+    account_for_refused_links,
     relate_to_requirements,
     compare_with_design,
     collect_findings,

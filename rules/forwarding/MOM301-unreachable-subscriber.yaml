@@ -13,6 +13,7 @@ why: >-
   message. If the topology has no topics, momlint checks every pair of brokers.
 remedy: >-
   Declare the missing link, or move the publisher or the subscriber. A link declared with `from` and `to` is one-way.
+  If a gateway on the path has `transit: false`, remove that setting.
 mend: >-
   No automatic fix: a config edit cannot create a physical link or move a client.
 bad: |

@@ -15,7 +15,8 @@ why: >-
   In a bridged topology, this rule reports only a broker that fails together with all its targets.
 remedy: >-
   Give a failover target to each broker that has clients and may fail. The target must fail independently and must
-  reach the other clients without the failed broker.
+  reach the other clients without the failed broker. If only some brokers may fail, select them with `among` in
+  `tolerate`.
 mend: >-
   If a broker has no working failover target, adds the nearest broker that passes verification to `takeover`.
 bad: |

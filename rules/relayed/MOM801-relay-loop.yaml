@@ -14,9 +14,11 @@ why: >-
   `tolerate` covers that failure. On AWS, dead-letter queues, buses and function destinations can form a loop.
 remedy: >-
   Remove one connection or direction from the loop, or narrow a filter so that returning messages no longer match.
+  A full mesh in a topology file can keep its links with `max_hops: 1`, if the brokers enforce a hop limit.
 mend: >-
   Merges two connections in one file into a connection with two addresses, or removes a connection, one direction of it,
-  or a filter, as the help line says. No delivery, QoS level, TLS, persistence or standby address is lost. If no fix is
+  or a filter, as the help line says. A full mesh in a topology file gets a hop limit.
+  No delivery, QoS level, TLS, persistence or standby address is lost. If no fix is
   safe, the help line lists the choices. A loop that exists only after a failover has no automatic fix.
 bad: |
   ==> north.conf <==

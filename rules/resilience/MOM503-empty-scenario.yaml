@@ -16,8 +16,8 @@ why: >-
   for MOM506.
 remedy: >-
   If the clients of the failed broker move to another one, say so with `failures.takeover`. Their routes are then
-  required at that broker. If the scenario cuts the only path, add a standby address or a second link. Otherwise remove
-  the scenario.
+  required at that broker. If the scenario cuts the only path, add a standby address or a second link. To accept the
+  outage, suppress the finding on the line of the scenario.
 mend: >-
   No automatic fix: momlint cannot know where the clients go.
 bad: |

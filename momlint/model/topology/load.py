@@ -356,6 +356,10 @@ class Loader:
         self._expand_broker_lists()
         if not self._is_manifest():
             expand_product(self.checked)
+        if any(checked.valid_keys for checked in self.checked):
+            from momlint.model.topology.validation.valid_keys import list_valid_keys
+
+            list_valid_keys(self.checked, has_files=self._is_manifest())
         self.loaded.sources += self.messages.sources.values()
         self.loaded.problems += self.messages.problems
         return self

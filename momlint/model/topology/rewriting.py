@@ -35,6 +35,12 @@ def require_own_entry(loaded: LoadedTopology, place: Place) -> None:
         )
 
 
+def written_match(loaded: LoadedTopology, document: int, path: tuple[str | int, ...]) -> Place | None:
+    """Return where a node path is written, if it lies in a match of a shared entry."""
+    place = Place(document, path)
+    return loaded.origins.written(place) if loaded.origins.match_of(place) else None
+
+
 def parallel_links(loaded: LoadedTopology, link: Link) -> list[Link]:
     """Return the other two-way links between the ends of a link."""
     assert loaded.topology is not None

@@ -148,6 +148,8 @@ class BrokerIndex:
                 return "narrow `except`, which removes every match"
             return "a broker must match all the keys; write a list of selectors for the brokers that match any"
         selector = substitute(written, bindings)
+        if advice := self.advice_for_syntax(written, bindings):
+            return advice
         if self.is_selector(selector) and not has_selector_syntax(substitute(written, dict.fromkeys(bindings, "x"))):
             return "write one name, because the value of a variable is never a pattern"
         if not ATTRIBUTE.fullmatch(selector) and (respelt := self._respelt(written, bindings)):
@@ -163,6 +165,12 @@ class BrokerIndex:
         if near := nearest(value, self._attributes[key][0]):
             return f"did you mean `{attribute_selector(key, near)}`?"
         return "set `site` or `tags` on the brokers that it should select"
+
+    def advice_for_syntax(self, written: str, bindings: Bindings) -> str | None:
+        """Return the help for a text that selects brokers in the syntax of a shell or a regular expression."""
+        from momlint.model.topology.foreign_patterns import foreign_pattern_advice  # A valid topology needs no help.
+
+        return foreign_pattern_advice(written, lambda selector: self.select(selector, bindings))
 
     def _respelt(self, pattern: str, bindings: Bindings) -> str | None:
         """Return the pattern with one misspelt word corrected, if it then matches a broker."""

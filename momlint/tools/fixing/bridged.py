@@ -23,6 +23,7 @@ from momlint.tools.fixing.correcting import apply_corrections
 from momlint.tools.fixing.deliveries import measure
 from momlint.tools.fixing.link_changes import apply_candidates
 from momlint.tools.fixing.repairing import apply_repairs
+from momlint.tools.fixing.shared_entries import folded_candidates
 from momlint.tools.fixing.smallest import MAX_TRIALS, CandidateSetResult, FixSearch, Size
 from momlint.tools.fixing.trials import MAX_PASSES, FixTrials
 from momlint.tools.fixing.verification import (
@@ -107,9 +108,8 @@ class BridgedFixer:
         if number >= len(state.opened.topologies):
             return None
         loaded = state.opened.topologies[number]
-        pool = [
-            candidate for candidate in candidates(loaded, state.findings) if candidate.is_safe or not self.trials.safe
-        ]
+        proposed = folded_candidates(loaded, candidates(loaded, state.findings))
+        pool = [candidate for candidate in proposed if candidate.is_safe or not self.trials.safe]
         if self._is_ambiguous:
             pool = [candidate for candidate in pool if state.findings[candidate.finding].code != UNDELIVERED]
         if not pool or loaded.topology is None:

@@ -20,9 +20,8 @@ from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, T
 from momlint.analysers.bridged.model.form import Arc, Need, Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.findings import Finding, Fix, Place, Span
-from momlint.model.topology.rewriting import Rewriting, route_of
+from momlint.model.topology.rewriting import route_of
 from momlint.source.writer import Act, EditSite
-from momlint.tools.fixing.writers import writer_for
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -71,11 +70,6 @@ class CandidateFix(NamedTuple):
     finding: int
     steps: tuple[FixStep, ...]
     lost: int = 0
-
-    def apply(self, rewriting: Rewriting) -> None:
-        """Add the candidate's patches to `rewriting`, or raise `Unpatchable`."""
-        for site, act, args, _ in self.steps:
-            getattr(writer_for(rewriting, site.file), act)(site, *args)
 
     @property
     def is_safe(self) -> bool:

@@ -10,20 +10,22 @@ from momlint.source.template_variables import unknown_names
 from momlint.tools.fixing.candidates import CandidateFix
 from momlint.tools.fixing.checker import Snapshot
 from momlint.tools.fixing.deliveries import loses
+from momlint.tools.fixing.shared_entries import folded
 from momlint.tools.fixing.templates import refuse_templated
 from momlint.tools.fixing.trials import FixTrials
+from momlint.tools.fixing.writers import writer_for
 
 
 def apply_candidates(trials: FixTrials, state: Snapshot, number: int, several: Sequence[CandidateFix]) -> Snapshot:
     """Apply candidates to the topology with index `number` and check it. Raise `Unpatchable` to refuse them."""
     loaded = state.opened.topologies[number]
     rewriting = trials.rewriting(state, loaded)
-    for candidate in several:
-        candidate.apply(rewriting)
+    steps = folded(loaded, (step for candidate in several for step in candidate.steps))
+    for site, act, args, _ in steps:
+        getattr(writer_for(rewriting, site.file), act)(site, *args)
     patched = rewriting.made()
     if not patched:
         raise Unpatchable("no reliable automatic fix is available")
-    steps = dict.fromkeys(step for candidate in several for step in candidate.steps)
     # A removed connection takes its credential placeholders with it.
     for file in sorted(patched.keys() & {step.site.file for step in steps if step.act not in ("disconnect", "join")}):
         old, new = rewriting.patches(file).text.text, patched[file].decode("utf-8", "replace")
@@ -40,5 +42,5 @@ def apply_candidates(trials: FixTrials, state: Snapshot, number: int, several: S
     after = opened.topologies[number].topology if len(opened.topologies) > number else None
     if before is None or after is None or loses(before, after):
         raise Unpatchable("the candidate fix would stop messages that are delivered now")
-    changes = (*state.changes, *((step.site.file, step.description) for step in steps))
+    changes = (*state.changes, *((step.site.file, step.description) for step in dict.fromkeys(steps)))
     return trials.checker.check(trials.unit, contents, opened=opened)._replace(changes=changes)

@@ -12,6 +12,7 @@ from momlint.source.writer import EditSite
 from momlint.tools.fixing.candidates import CandidateFix, FixStep
 from momlint.tools.fixing.checker import Snapshot
 from momlint.tools.fixing.link_changes import apply_candidates
+from momlint.tools.fixing.shared_entries import at_entry
 from momlint.tools.fixing.trials import FixTrials
 from momlint.tools.fixing.verification import UNUSED_SUPPRESSIONS, first_regression, identity, is_better
 
@@ -59,6 +60,7 @@ def _repair(trials: FixTrials, state: Snapshot, finding: Finding) -> Snapshot:
     if repair is None or not repair.edits:
         raise Unpatchable(finding.help)
     number, steps = _steps(state, repair)
+    steps = _with_other_matches(state, number, steps)
     # A file that another deployment reads may change only if that deployment needs the same edits.
     for other, files in trials.checker.sharing(trials.unit, {step.site.file for step in steps}):
         other_state = trials.checker.check(other, state.contents)
@@ -70,6 +72,20 @@ def _repair(trials: FixTrials, state: Snapshot, finding: Finding) -> Snapshot:
         if _within(steps, files) not in [_within(other_steps, files) for other_steps in repairs]:
             raise Unpatchable(f"{min(files)} is shared with {first_file(other)}, where this fix is not verified")
     return apply_candidates(trials, state, number, [CandidateFix(state.findings.index(finding), steps)])
+
+
+def _with_other_matches(state: Snapshot, number: int, steps: tuple[FixStep, ...]) -> tuple[FixStep, ...]:
+    """Add the equal edits that other findings need in the same shared entries."""
+    loaded = state.opened.topologies[number]
+    shared = {at_entry(loaded, step) for step in steps} - {None}
+    if not shared:
+        return steps
+    extended = list(steps)
+    for finding in state.findings:
+        for repeat in (finding, *finding.repeats):
+            if repeat.repair and repeat.repair.topology == loaded.index:
+                extended += [step for step in _steps(state, repeat.repair)[1] if at_entry(loaded, step) in shared]
+    return tuple(dict.fromkeys(extended))
 
 
 def _within(steps: tuple[FixStep, ...], files: set[str]) -> set[object]:
@@ -98,6 +114,8 @@ def _step(loaded: LoadedTopology, edit: RepairEdit) -> FixStep:
     def site(place: Place) -> EditSite:
         return EditSite(*loaded.locate(place)[:2], edit.outward, *route_of(place))
 
+    if edit.counter:
+        return FixStep(site(edit.place), edit.act, (edit.hops, edit.counter), edit.text)
     if edit.into is not None:
         return FixStep(site(edit.into), edit.act, (site(edit.place),), edit.text)
     return FixStep(site(edit.place), edit.act, () if edit.hops is None else (edit.hops,), edit.text)

@@ -3,18 +3,20 @@
 The search takes one remaining fault, tries each edit that interrupts it, and repeats until no fault remains. It prefers
 repairs in this order: the least traffic on the connections that lose something, the fewest edits, the fewest rerouted
 deliveries, the most standby addresses gained, and the finding's anchor (see `momlint.analysers.bridged.loops.anchors`).
+A hop limit on a full mesh comes before all of these.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.loops.edits import LinkEdit, LinkEdits, limit_text
+from momlint.analysers.bridged.loops.meshes import mesh_limits
 from momlint.analysers.bridged.loops.safety import Safety
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
@@ -93,8 +95,9 @@ class Adviser:
 
     def _with_advice(self, draft: Draft, fault: ForwardingFault) -> Draft:
         search = _Search(self._outcomes, self._edits, self._safety, fault)
+        arcs = {step.arc for path in fault.paths for step in path} if fault.guards == Guards() else set()
         # Leave half of the budget for later findings.
-        repair = search.run(self._budget // 2)
+        repair = search.run(self._budget // 2, mesh_limits(self._loaded, self._outcomes.relay, arcs))
         choices = [] if repair else search.choices(min(self._budget // 2, _EXTRA_BUDGET))
         self._budget -= search.spent
         if repair:
@@ -119,6 +122,8 @@ class Adviser:
 
     def _instructions(self, edits: Sequence[LinkEdit]) -> str:
         """Describe edits in one sentence, with equal hop limits together."""
+        if len({edit.edit.text for edit in edits}) == 1:
+            return edits[0].edit.text
         shown = edits[:_MAX_LISTED]
         texts = []
         for edit in shown:
@@ -205,14 +210,17 @@ class _Search:
         self._granted = self.spent + budget
         self._safety.budget = budget
 
-    def run(self, budget: int) -> _Edits:
-        """Return the best verified repair, or no edits if the search finds none."""
+    def run(self, budget: int, preferred: Iterable[_Edits] = ()) -> _Edits:
+        """Return the first `preferred` repair that is safe, or else the best one that the search finds, or no edits."""
         self._allow(budget)
         with suppress(TooLarge):
             if self._is_partial:
                 # The fault may also affect classes of the origins that the analysis skipped.
                 arcs = {step.arc for path in self._fault.paths for step in path}
                 self._classes += [carried.found for carried in self._safety.traffic_on(arcs)]
+            for edits in preferred:
+                if not self._remaining(edits) and self._safety.objection(self._safety.apply(edits)) is None:
+                    return edits
             self._extend((), self._fault.paths)
             self.is_exhaustive = True
         best = sorted(self._best, key=self._tie_break)

@@ -15,7 +15,7 @@ from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
 from momlint.analysers.bridged.loops.edits import Filter, LinkEdit, LinkEdits
 from momlint.analysers.bridged.loops.traffic import PreservedTraffic, TrafficIndex
 from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import ClassOutcome, Copy, Guards, compute_outcome, sends
@@ -97,6 +97,13 @@ class Safety:
     def apply(self, edits: Sequence[LinkEdit]) -> Edited:
         """Return the topology after the edits."""
         relay = self._relay
+        counters = {edit.edit.place: edit.edit.counter for edit in edits if edit.edit.counter}
+        if counters:
+            links = [
+                replace(link, counter=counters[link.place], max_hops=1) if link.place in counters else link
+                for link in relay.topology.links
+            ]
+            relay = relay_of(replace(relay.topology, links=links))
         limits = {arc: edit.edit.hops for edit in edits for arc in edit.limited}
         if limits:
             arcs = list(relay.arcs)

@@ -18,6 +18,7 @@ from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import row as row_subject
 from momlint.analysers.routed.overlay.following import MessagePath, reached_from, walk
 from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.topology.resolved import Topology
@@ -26,8 +27,8 @@ from momlint.model.topology.takeover import ROLES
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-#: The maximum number of related locations for brokers without a failover target. The message counts all of them.
-RELATED_BROKERS = 20
+#: The help lists at most this many brokers in an `except`.
+_MAX_EXCEPTED = 6
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
@@ -141,14 +142,28 @@ def _without_target(context: CheckContext) -> Iterator[Draft]:
         phrase("no-takeover", names=listed(names)),
         label=when,
         help=f"give {listed(names)} a standby under `takeover`, as in `{names[0]}: {standby}`; to accept the loss of "
-        "a failed broker's clients, remove `takeover` or add `# momlint: ignore[MOM409]` to this line",
+        f"a failed broker's clients, {_how_to_accept(topology, lost)}",
         data={"brokers": names},
         affected=Affected(topics),
-        related=[
-            RelatedDraft(context.broker_place(broker), f"broker `{context.name(broker)}` is declared here")
-            for broker in lost[:RELATED_BROKERS]
-        ],
+        related=[RelatedDraft(context.broker_place(lost[0]), f"broker `{names[0]}` is declared here")],
     )
+
+
+def _how_to_accept(topology: Topology, lost: list[int]) -> str:
+    """Advise ``among`` if only the ``brokers`` of ``tolerate`` stop the brokers that lack a failover target."""
+    cases = topology.tolerate.cases if topology.tolerate else ()
+    failing = {broker for colour in topology.colours for broker in colour.failed_brokers}
+    for number, group in enumerate(topology.groups):
+        if any(case.covers_groups((number,)) for case in cases):
+            failing.update(group.brokers)
+    if not failing.isdisjoint(lost):
+        return "add `# momlint: ignore[MOM409]` to this line"
+    if any(case.brokers.among is not None for case in cases):
+        return "leave it out of `among` in `tolerate`"
+    if len(lost) > _MAX_EXCEPTED:
+        return "select only the other brokers in `tolerate`, as in `among: {tag: hub}`"
+    excepted = ", ".join(yaml_name(topology.brokers[broker].id) for broker in lost)
+    return f"add `among: {{except: [{excepted}]}}` to `tolerate`"
 
 
 # -- delivery after failover -----------------------------------------------------------------------------------------

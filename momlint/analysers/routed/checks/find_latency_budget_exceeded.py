@@ -24,7 +24,7 @@ from momlint.findings import Affected, Draft, Witness
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
-    """Yield one finding per exceeded budget of ``max_latency_ms``, with its slowest pair and colour.
+    """Yield one finding per exceeded budget of ``max_latency_ms``, with its slowest pair.
 
     Latency is the sum of ``latency_ms`` over the path's links and ``processing_ms`` over its brokers, including both
     ends. Clients of a failed broker are measured from their failover target. Other rules report undelivered messages.
@@ -37,10 +37,32 @@ def find(context: CheckContext) -> Iterator[Draft]:
     if any(budget is not None for budget in normal_budgets):
         for late in _late_topics(latencies, latencies.worst_normally, normal_budgets):
             yield _draft(context, late, is_normal_budget=True)
-    for late in _late_topics(latencies, latencies.worst, [topic.max_latency_ms for topic in topics]):
+    budgets = [topic.max_latency_ms for topic in topics]
+    late_topics = list(_late_topics(latencies, latencies.worst, budgets))
+    if not late_topics:
+        return
+    late_normally = {late.topic: late for late in _late_topics(latencies, latencies.worst_normally, budgets)}
+    for late in late_topics:
+        if normal_budgets[late.topic] is None:
+            yield _with_normal_operation(context, late, late_normally.get(late.topic))
         # The tighter budget has already reported a path that is slowest in normal operation.
-        if normal_budgets[late.topic] is None or not context.without_failure[late.colour]:
+        elif not context.without_failure[late.colour]:
             yield _draft(context, late, is_normal_budget=False)
+
+
+def _with_normal_operation(context: CheckContext, worst: _LateTopic, normal: _LateTopic | None) -> Draft:
+    """Return the finding for a topic. Show its path in `normal` operation if that is late too.
+
+    The data keeps the worst latency, because it identifies the finding in a baseline.
+    """
+    draft = _draft(context, worst, is_normal_budget=False)
+    if normal is None or context.without_failure[worst.colour]:
+        return draft
+    label = "exceeded in normal operation"
+    if worst.latency > normal.latency:
+        label += f", and reaches {written(worst.latency)} ms {context.when(worst.colour)}"
+    shown = _draft(context, normal, is_normal_budget=False)
+    return replace(shown, label=label, data=draft.data, affected=draft.affected, related=())
 
 
 class _LateTopic(NamedTuple):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
@@ -14,8 +14,8 @@ from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import hop
 from momlint.analysers.routed.diagnosis.topology import strong_parts
 from momlint.analysers.routed.overlay.ragged import without
-from momlint.base.phrasing import phrase
-from momlint.findings import Draft, Witness
+from momlint.base.phrasing import listed, phrase
+from momlint.findings import Draft, RelatedDraft, Witness
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -72,6 +72,9 @@ def _draft(context: CheckContext, keys: NDArray[np.int64]) -> Draft:
     advice = f"declare links that lead from `{witness.source}` to `{witness.destination}`"
     if any(link.one_way for link in context.topology.links):
         advice += " (check the direction of one-way links)"
+    blocking = _without_transit(context, source, dest)
+    if blocking:
+        advice = _transit_advice(context, blocking)
     return Draft(
         "MOM301",
         place,
@@ -80,5 +83,44 @@ def _draft(context: CheckContext, keys: NDArray[np.int64]) -> Draft:
         help=advice,
         witness=witness,
         affected=affected,
+        related=[
+            RelatedDraft(context.broker_place(broker), f"`{context.name(broker)}` forwards nothing for other brokers")
+            for broker in blocking
+        ],
         data={"source": context.name(source), "destination": context.name(dest)},
     )
+
+
+def _without_transit(context: CheckContext, source: int, dest: int) -> tuple[int, ...]:
+    """Return the fewest brokers whose ``transit: false`` blocks a chain of links, or none if there is no chain."""
+    overlay = context.overlay
+    if overlay.transit is None or dest not in overlay.arc_head:
+        return ()
+    blocking: dict[int, tuple[int, ...]] = {source: ()}
+    # Transit brokers go to the front, so the queue stays sorted by the number of blocking brokers.
+    waiting = deque([source])
+    while waiting:
+        broker = waiting.popleft()
+        first, last = np.searchsorted(overlay.arc_tail, (broker, broker + 1))
+        for head in overlay.arc_head[first:last].tolist():
+            if head == dest:
+                return blocking[broker]
+            if head in blocking:
+                continue
+            if overlay.transit[head]:
+                blocking[head] = blocking[broker]
+                waiting.appendleft(head)
+            else:
+                blocking[head] = (*blocking[broker], head)
+                waiting.append(head)
+    return ()
+
+
+def _transit_advice(context: CheckContext, blocking: tuple[int, ...]) -> str:
+    """Name the setting. A broker with clients may be an edge with two uplinks, which must not join its hubs."""
+    names = listed(context.names(blocking))
+    advice = f"the links exist, but `transit: false` stops the messages: remove it if {names} should forward them"
+    topics = context.topology.topics
+    if not topics or any(blocking[0] in (*topic.publishers, *topic.subscribers) for topic in topics):
+        advice += f"; if `{context.name(blocking[0])}` is an edge, link its hubs to each other"
+    return advice

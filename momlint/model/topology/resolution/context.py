@@ -84,6 +84,8 @@ class ResolutionContext:
         unread = (("routing",), ("routing", "protocol"), ("routing", "product"))
         if any(draft.place.path in unread for checked in self.documents for draft in checked.drafts):
             return True
+        if any("routing.protocol" in checked.lost for checked in self.documents):
+            return True
         has_protocol = any("routing.protocol" in checked.order for checked in self.documents)
         has_config = any(entry and entry.config for _, model in self.models for entry in (model.brokers or {}).values())
         return not has_protocol and (has_config or any(model.deployment for _, model in self.models))

@@ -5,41 +5,43 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.requirements.client_entries import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
-from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS
+from momlint.model.topology.resolution.idle import QUEUES_AS_TOPICS
+from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from momlint.model.topology.validation.validate import Path
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import TopologyFile
 
-#: The (section, key) pairs that are invalid in a bridged topology.
-_ROUTED_ONLY = (
-    ("routing", "tables"),
-    ("routing", "metric"),
-    ("routing", "after_failure"),
-    ("routing", "static_rows"),
-    ("routing", "uplinks"),
-    ("failures", "recovery"),
-    ("failures", "planned"),
-)
-#: The keys of `routing` that are invalid in a routed topology.
-_BRIDGED_ONLY_OF_ROUTING = ("guard",)
+#: The bridged-only fields that also need the brokers' configuration, so that another protocol alone does not help.
+_NEED_FILES = {
+    "machines of tolerate": "count `brokers` or `groups`",
+    "zones of tolerate": "count `sites`",
+    "drains of tolerate": "count `brokers`",
+    "client of publishers": "name the client's broker",
+    "client of subscribers": "name the client's broker",
+    "queue of subscribers": "name only the queue's broker",
+    "queues": QUEUES_AS_TOPICS,
+}
 
 
 def reject_routed_fields(context: ResolutionContext) -> None:
     """Report routed-only fields in a bridged topology, where they would be silently ignored."""
     for field_name, places in _routed_fields(context).items():
         help_ = "remove the field, or set `routing: {protocol: shortest-path}`"
-        if _names_product(context):
+        if _states(context, "product"):
             help_ = "remove the field, or name a `product` that computes routes"
+        if _bridged_fields(context, has_routers=False).keys() - {"routing.guard"}:
+            help_ = "remove the field, because bridges forward over every matching link and choose no route"
         _reject_field(context, field_name, phrase("routed-only"), help_, places)
 
 
-def _names_product(context: ResolutionContext) -> bool:
-    return any(model.routing and model.routing.product for _, model in context.models)
+def _states(context: ResolutionContext, key: str) -> bool:
+    """Return whether a document has a key of ``routing``."""
+    return any(f"routing.{key}" in checked.order for checked in context.documents)
 
 
 def _routed_fields(context: ResolutionContext) -> dict[str, list[Place]]:
@@ -47,9 +49,10 @@ def _routed_fields(context: ResolutionContext) -> dict[str, list[Place]]:
     uses: dict[str, list[Place]] = {}
     for number, model in context.models:
         order = context.documents[number].order
-        for section, key in _ROUTED_ONLY:
-            if f"{section}.{key}" in order:
-                uses.setdefault(f"{section}.{key}", []).append(Place(number, (section, key), "key"))
+        for section in ("routing", "failures"):
+            for key in ROUTED_KEYS[section]:
+                if f"{section}.{key}" in order:
+                    uses.setdefault(f"{section}.{key}", []).append(Place(number, (section, key), "key"))
         for index, link in context.indexed(number, ("links",), model.links or ()):
             if link.cost != 1.0:
                 uses.setdefault("cost", []).append(Place(number, ("links", index, "cost"), "key"))
@@ -58,17 +61,24 @@ def _routed_fields(context: ResolutionContext) -> dict[str, list[Place]]:
 
 def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> None:
     """Report bridged-only fields in a routed topology, where they would be silently ignored."""
+    for field_name, places in _bridged_fields(context, has_routers=has_routers).items():
+        instead = _alternative(context, field_name, has_routers=has_routers)
+        _reject_field(context, field_name, phrase("bridged-only"), f"remove the field, {instead}", places)
+
+
+def _bridged_fields(context: ResolutionContext, *, has_routers: bool) -> dict[str, list[Place]]:
+    """Return the uses of each bridged-only field."""
     uses: dict[str, list[Place]] = {}
     # Without an explicit protocol, `config` is allowed, because the config files determine the protocol.
-    has_protocol = any("routing.protocol" in checked.order for checked in context.documents)
+    has_protocol = _states(context, "protocol")
     of_brokers = [key for key in BRIDGED_KEYS["brokers"] if (has_protocol and not has_routers) or key != "config"]
     for number, model in context.models:
-        for key in _BRIDGED_ONLY_OF_ROUTING:
+        for key in BRIDGED_KEYS["routing"]:
             if f"routing.{key}" in context.documents[number].order:
                 uses.setdefault(f"routing.{key}", []).append(Place(number, ("routing", key), "key"))
         for key, place in _bridged_keys_of_tolerate(number, model):
             uses.setdefault(f"{key} of tolerate", []).append(place)
-        for section in ("subscriptions", "publications", "queues"):
+        for section in BRIDGED_KEYS[""]:
             if getattr(model, section) is not None:
                 uses.setdefault(section, []).append(Place(number, (section,), "key"))
         for name, broker in (model.brokers or {}).items():
@@ -88,27 +98,38 @@ def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> N
     if "config of brokers" in uses:
         # The other fields were generated from the config files, so the user cannot remove them.
         uses = {"config of brokers": uses["config of brokers"]}
-    for field_name, places in uses.items():
-        instead = _alternative(context, field_name, has_routers=has_routers)
-        _reject_field(context, field_name, phrase("bridged-only"), f"remove the field, {instead}", places)
+    return uses
 
 
 def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bool) -> str:
     """Return what a routed topology can use in place of a bridged-only field."""
     if field_name in ("never of topics", "never_others of topics"):
         advice = "and keep the topic away from these brokers with the custom rule `stays-within`"
-        is_routed = has_routers or _names_product(context) or _routed_fields(context)
+        is_routed = has_routers or _states(context, "product") or _routed_fields(context)
         return advice if is_routed else f"{advice}; or set `routing: {{protocol: relay}}`"
-    if _names_product(context) and not has_routers:
-        return "or name a `product` that relays messages"
-    return "and declare the routers' clients under `topics`" if has_routers else "or set `routing: {protocol: relay}`"
+    if has_routers:
+        return "and declare the routers' clients under `topics`"
+    if field_name in _NEED_FILES:
+        return f"and {_NEED_FILES[field_name]}"
+    if _states(context, "product"):
+        change = "name a `product` that relays messages"
+    elif field_name == "config of brokers":
+        change = "set `routing: {protocol: relay}`"
+    elif _states(context, "protocol"):
+        change = "replace `protocol` with `product: mosquitto`, or set `routing: {protocol: relay}` with a `guard`"
+    else:
+        change = (
+            "set `routing: {product: mosquitto}` (or nats, rabbitmq), or `routing: {protocol: relay}` with a `guard`"
+        )
+    conflicting = [name.partition(" ")[0] for name in _routed_fields(context)]
+    return f"or remove {listed(conflicting)} and {change}" if conflicting else f"or {change}"
 
 
 def _bridged_keys_of_tolerate(number: int, model: TopologyFile) -> Iterator[tuple[str, Place]]:
     if model.failures is None:
         return
     for path, case in model.failures.tolerated_cases():
-        for key in ("restarts", "machines", "zones", "drains"):
+        for key in BRIDGED_KEYS["tolerate"]:
             if getattr(case, key):
                 yield key, Place(number, (*path, key), "key")
 

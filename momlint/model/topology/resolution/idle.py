@@ -11,6 +11,8 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 
+QUEUES_AS_TOPICS = "list each queue under `topics`, with its producers as `publishers` and consumers as `subscribers`"
+
 
 def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> None:
     """Report all uses of each idle key in one finding."""
@@ -20,7 +22,8 @@ def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_router
     for (key, why), places in uses.items():
         related = [RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]]
         message = phrase("idle-key", key=key, why=why)
-        context.drafts.append(Draft("MOM102", places[0], message, f"remove `{key}`", related=related, warned=True))
+        help_ = f"remove `queues`, and {QUEUES_AS_TOPICS}" if key == "queues" else f"remove `{key}`"
+        context.drafts.append(Draft("MOM102", places[0], message, help_, related=related, warned=True))
 
 
 def _idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> Iterator[tuple[Place, str]]:

@@ -104,10 +104,11 @@ class UnknownNames:
                 help_ = f"write `{link}` to name the link"
             elif has_selector_syntax(name) and self._brokers.selectable.select(name, {}):
                 help_ = "this key takes no selector, so write an entry for each broker"
-            elif (_accepts_selector(places[0]) or places[0].section == "links") and (
-                selector := self._brokers.selectable.selector_for_value(name)
-            ):
-                help_ = f"write `{selector}` to select these brokers"
+            elif _accepts_selector(places[0]) or places[0].section == "links":
+                if selector := self._brokers.selectable.selector_for_value(name):
+                    help_ = f"write `{selector}` to select these brokers"
+                elif with_hint and (advice := self._brokers.selectable.advice_for_syntax(name, {})):
+                    message, help_ = phrase("undeclared-broker", name=name, hint=""), advice
         names, ids = self._brokers.names, self._brokers.index
         if names.common_noun(ids) is not BROKER:
             noun, help_ = sought_noun(name, [*map(names.noun, ids)]), "`momlint inspect` lists the names"

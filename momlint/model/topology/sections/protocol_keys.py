@@ -1,4 +1,4 @@
-"""Lists the keys of links, brokers and topics that apply to only one kind of topology."""
+"""Lists the keys that apply to only one kind of topology."""
 
 from __future__ import annotations
 
@@ -8,9 +8,11 @@ from typing import Final
 ROUTED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "links": ("cost",),
     "brokers": (),
+    "routing": ("tables", "metric", "after_failure", "static_rows", "uplinks"),
+    "failures": ("recovery", "planned"),
     "topics": (),
 }
-#: Section → the keys of its entries that apply only to bridged topologies.
+#: Section → the keys of its entries that apply only to bridged topologies. The empty section is the top level.
 BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "links": (
         "connection",
@@ -28,6 +30,9 @@ BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
         "durable",
         "syntax",
     ),
+    "": ("subscriptions", "publications", "queues"),
+    "routing": ("guard",),
+    "tolerate": ("restarts", "machines", "zones", "drains"),
     "brokers": ("guard", "config", "prefix"),
     "topics": ("arrives_as", "never", "never_others", "durable"),
 }

@@ -9,15 +9,13 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base.phrasing import Phrase, counted, listed, phrase, reworded
-from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.facts.forwarding import is_router
 from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
-from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from momlint.model.topology.validation.corrected import corrected, is_unquoted_variable
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
 from momlint.model.topology.validation.slots import home_of, known_fields, slot
+from momlint.model.topology.validation.unknown_keys import MeantKey, meant_key
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
@@ -31,19 +29,6 @@ _MAX_RELATED = 20
 #: The types of error that may have a corrected line. Those that have one are merged from the first repeat.
 _WRONG_SHAPES = ("dict_type", "list_type", "model_type", "string_type", "momlint_number", "momlint_flag")
 _CORRECTED = "corrected"
-#: A field that is valid in another section counts as a misspelling only at this similarity or above.
-_VERY_ALIKE = 0.8
-#: Other words for the keys of ``tolerate`` and ``domains``, in the singular.
-_DOMAIN_SYNONYMS = {
-    **dict.fromkeys(("node", "host", "server", "worker", "vm"), "machines"),
-    **dict.fromkeys(("az", "availability_zone", "availability-zone", "availabilityzone", "rack"), "zones"),
-    **dict.fromkeys(("eviction", "disruption", "upgrade", "maintenance"), "drains"),
-    **dict.fromkeys(("pod", "member", "replica"), "brokers"),
-}
-
-#: Other words for the `site` of a broker.
-_SITE_SYNONYMS = ("region", "zone", "location", "datacenter", "datacentre", "dc", "city", "country", "area")
-
 
 #: The reason and help text for each kind of number that cannot be represented.
 _NUMBERS = {
@@ -85,6 +70,8 @@ class Mistakes:
         self.root = root
         self.document = document
         self.drafts: list[Draft] = []
+        #: See `ValidatedDocument.valid_keys`.
+        self.valid_keys: dict[Place, list[str]] = {}
         self.indices: dict[int, dict[str, MappingEntry]] = {}
 
     def draft(self, place: Place, message: str, help_: str, related: Sequence[RelatedDraft] = ()) -> None:
@@ -167,7 +154,7 @@ class Mistakes:
     def is_misspelt(self, missing: tuple[str | int, ...], extras: Iterable[str]) -> bool:
         """Return whether one of the unknown fields is a misspelling of the missing field."""
         known = known_fields(missing[:-1])
-        return any(nearest(extra, known) == missing[-1] for extra in extras)
+        return any(meant_key((*missing[:-1], extra), known) == MeantKey(str(missing[-1])) for extra in extras)
 
     def explain_missing(self, location: Path, path: Path, missing: Sequence[str]) -> tuple[Place, str, str]:
         place = Place(self.document, self.as_written(path), "key")
@@ -275,43 +262,21 @@ class Mistakes:
         known = known_fields(location[:-1])
         home = home_of(key)
         parent = f"in {self.label(path[:-1])}" if len(path) > 1 else phrase("at-top-level")
-        # Take `broker` for a misspelt `brokers`, but do not take a misplaced `recovery` for `delivery`.
-        near = nearest(key, known, _VERY_ALIKE) if home else nearest(key, known)
-        if path[0] == "failures" and (meant := _DOMAIN_SYNONYMS.get(key.lower().removesuffix("s"))) in known:
-            near = meant
-        if key.lower() in _SITE_SYNONYMS and "site" in known:
-            near = "site"
+        meant = meant_key(place_path, known)
         message = phrase("unknown-field", key=key, parent=parent)
         if path[0] == "topics" and "availab" in key.lower():
             help_ = "a topic cannot require an availability; `momlint check --report availability` computes it"
             return Place(self.document, place_path, "key"), message, help_
-        if near is not None:
-            message = phrase("with-suggestion", message=message, near=near)
+        if meant is not None and meant.advice:
+            return Place(self.document, place_path, "key"), message, meant.advice
+        if meant is not None:
+            message = phrase("with-suggestion", message=message, near=meant.key)
         elif home is not None and home != path[0]:
             where = f"under `{home}`" if home else "at the top level"
             return Place(self.document, place_path, "key"), message, f"`{key}` belongs {where}"
-        is_entry_key = len(path) == 3 and path[0] in BRIDGED_KEYS
-        fields = self.applicable_fields(str(path[0]), known) if is_entry_key else list(known)
-        return Place(self.document, place_path, "key"), message, "valid fields: " + ", ".join(fields)
-
-    def applicable_fields(self, section: str, known: Iterable[str]) -> list[str]:
-        """Return the keys of an entry that apply to the routing protocol, if the document alone decides that."""
-        protocol = self.node_at(("routing", "protocol"))
-        product = self.node_at(("routing", "product"))
-        product_relays = isinstance(product, ScalarNode) and not is_router(product.text)
-        if product_relays or (isinstance(protocol, ScalarNode) and protocol.text == "relay"):
-            return [key for key in known if key not in ROUTED_KEYS[section]]
-        brokers = self.node_at(("brokers",))
-        has_config = isinstance(brokers, MappingNode) and any(
-            self.child(entry.value, "config") for entry in brokers.entries
-        )
-        if self.document or has_config or self.root.get("include") or self.root.get("deployment"):
-            return list(known)
-        inapplicable = set(BRIDGED_KEYS[section])
-        if not isinstance(protocol, ScalarNode):
-            # A broker's `config` decides the protocol of a topology that names none.
-            inapplicable.discard("config")
-        return [key for key in known if key not in inapplicable]
+        place = Place(self.document, place_path, "key")
+        self.valid_keys[place] = list(known)
+        return place, message, ""
 
     def label(self, path: Path) -> str:
         """Describe the node at `path` for a message, such as "`cost` of link 2"."""

@@ -103,6 +103,7 @@ class ValidatedDocument:
     - `is_too_large`: whether the expansion exceeds a limit. The topology is then not checked.
     - `typed_variables`: the values that only a row can validate, by the path of their entry. The model lacks them.
     - `rows`: the rows of each entry whose ``for_each`` is a table. The loader reads them.
+    - `valid_keys`: the keys that may stand in place of each unknown key. The loader lists them in the help.
     - `order`: the position of each section in the source.
     """
 
@@ -116,6 +117,7 @@ class ValidatedDocument:
     messages: dict[str, RequiredMessage] = field(default_factory=dict)
     order: dict[str, int] = field(default_factory=dict)
     expanded: set[Path] = field(default_factory=set)
+    valid_keys: dict[Place, list[str]] = field(default_factory=dict)
     is_too_large: bool = False
     typed_variables: dict[Path, list[TypedVariable]] = field(default_factory=dict)
     rows: dict[Path, list[Row]] = field(default_factory=dict)
@@ -234,6 +236,10 @@ class _Check:
             if {"brokers", "links", "topics"}.issubset(keys):
                 self.checked.drafts.append(Draft("MOM102", place, phrase("unmarked-topology"), help_, warned=True))
                 return True
+            if keys and not unknown and {"brokers", "deployment", "include", *WITHOUT_BROKERS}.isdisjoint(keys):
+                help_ = "check the file that lists this one under `include`, or add `momlint: 1` and `brokers`"
+                self.draft(place, phrase("no-format-version"), help_)
+                return False
             self.draft(place, phrase("no-format-version"), help_)
             return any(key in known and key not in {"name", "include"} for key in keys)
         place = Place(self.document, ("momlint",), "value")
@@ -274,7 +280,9 @@ class _Check:
                 return self.validate(plain)
             self.is_pruned = True
             if round_ == 0:
-                self.checked.drafts.extend(Mistakes(self.root, self.document).report(plain, details))
+                mistakes = Mistakes(self.root, self.document)
+                self.checked.drafts += mistakes.report(plain, details)
+                self.checked.valid_keys = mistakes.valid_keys
             removals: set[Path] = set()
             for detail in details:
                 path, _ = route_of(plain, detail["loc"])
@@ -299,7 +307,7 @@ class _Check:
         if is_extra:
             self.lose_misspelt(path)
             # Without its rows, the variables of an entry would act like `*`.
-            if len(path) == 3 and path[0] in ("links", "topics") and nearest(str(path[2]), ["for_each"]):
+            if len(path) == 3 and path[0] in ("links", "topics") and _meant(path) == "for_each":
                 return self.removal((*path[:2], "for_each"), is_extra=False)
         match path:
             case (section, _, *_) if section in ("failures", "routing"):
@@ -340,19 +348,17 @@ class _Check:
         """Mark a section as unreadable if an unknown key is a misspelling of its name."""
         if len(path) > 2:
             return
-        from momlint.model.topology.validation.slots import known_fields
-
-        meant = nearest(str(path[-1]), known_fields(path[:-1]))
-        if meant == "deployment":
+        meant = _meant(path)
+        if meant in ("product", "protocol"):
+            self.lose("routing.protocol")
+        elif meant in ("deployment", "include"):
             self.checked.lost.update(SECTIONS)
         elif meant is not None:
             self.lose(section_name(".".join([*map(str, path[:-1]), meant])))
 
     def removal_in_broker(self, path: Path, key: str) -> Path:
         """Mark the brokers, links or topics as unreadable if an invalid or misspelt key of a broker declares some."""
-        from momlint.model.topology.validation.slots import known_fields
-
-        meant = nearest(key, known_fields(("brokers", "*")))
+        meant = _meant(("brokers", "*", key))
         if meant is not None and meant in SECTION_OF_BROKER_KEY:
             self.lose(SECTION_OF_BROKER_KEY[meant])
             return path[:4]
@@ -368,7 +374,8 @@ class _Check:
         if len(path) > 2:
             if path[2] in ("id", "cost", "latency_ms", "availability"):
                 return path[:3]
-            if is_extra and path[2] not in ("between", "from", "to"):
+            # Without its direction, its filters or its hop limit, a link would seem to cause loops.
+            if is_extra and _meant(path[:3]) not in ("between", "from", "to", "topics", "max_hops", "deduplicated"):
                 return path
         self.checked.lost.add("links")
         return path[:2]
@@ -512,6 +519,15 @@ def _cache_entries(root: MappingNode) -> list[_CacheEntry]:
             if value.made is None or value.made.part == part:
                 entries.append(_CacheEntry(section, part, name.text, value))
     return entries
+
+
+def _meant(path: Path) -> str | None:
+    """Return the valid key that the key at `path` is or stands for."""
+    from momlint.model.topology.validation.slots import known_fields
+    from momlint.model.topology.validation.unknown_keys import meant_key
+
+    meant = meant_key(path, known_fields(path[:-1]))
+    return None if meant is None else meant.key
 
 
 def _is_extension(key: Any) -> bool:

@@ -20,6 +20,7 @@ from momlint.base.read_cache import keep_content, real_path
 from momlint.base.recording import note_ruled_out, note_search, was_ruled_out
 from momlint.base.tracing import StepTrace, note_queries
 from momlint.readers.inputs.discovery.ignored import HOW_TO_CHECK, IGNORED, ignored_configs
+from momlint.readers.inputs.discovery.includers import Includers
 from momlint.readers.inputs.discovery.walking import FolderWalk, slashed
 from momlint.readers.inputs.kinds import TOPOLOGY, TOPOLOGY_SUFFIXES, UNREAD, classify, has_topology_name, may_be_input
 from momlint.readers.inputs.model import Workspace
@@ -87,6 +88,7 @@ def discover(
             search.add_folder(path)
         else:
             search.add_file(path, inputs_only=estates_only)
+    search.replace_fragments()
     unique: dict[tuple[str, str], str] = {}
     for file in sorted(search.kinds):
         # A symbolic link to a configuration file is another broker if it is in another folder.
@@ -219,6 +221,16 @@ class _Search:
         else:
             return False
         return True
+
+    def replace_fragments(self) -> None:
+        """Replace each file that is only a part of a topology with the files that include it."""
+        includers = Includers(self.root, self.most, self.excluded)
+        for file in [file for file, kind in self.kinds.items() if kind == TOPOLOGY]:
+            for includer in includers.of(file):
+                self.kinds.pop(file, None)
+                if includer not in self.kinds:
+                    self.kinds[includer] = TOPOLOGY
+                    self.found.notes.append(f"{file}: read as a part of {includer}, which includes it")
 
     def _is_closed_link(self, path: str, folder: str | None) -> bool:
         """Return whether a file that was found in `folder`, or named, is a link that leaves the root or dangles."""

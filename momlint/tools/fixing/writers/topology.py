@@ -29,10 +29,10 @@ class TopologyWriter(Writer):
             if site.outward is None:
                 self.disconnect(site)
                 return
-            ends = self.ends(self.resolved(site))
-            tail, head = map(yaml_name, reversed(ends) if site.outward else ends)
+            ends = self._short_ends(site)
+            tail, head = reversed(ends) if site.outward else ends
             self._write_out(site, f"{{from: {tail}, to: {head}}}")
-            self._unlist(self.resolved(site))
+            self._unlist(site)
             return
         link = self.link(site)
         filters = link.get("topics")
@@ -40,7 +40,7 @@ class TopologyWriter(Writer):
         # To remove all forwarding in one direction of a two-way link, keep only the opposite direction.
         if site.outward is not None and link.get("between") is not None and (len(site.path) < 4 or is_all):
             self.turn(link, outward=not site.outward)
-            self._unlist(self.resolved(site))
+            self._unlist(site)
             return
         if len(site.path) >= 4 and filters is not None and isinstance(filters.value, SequenceNode):
             if link.get("between") is not None and site.outward is not None:
@@ -51,12 +51,12 @@ class TopologyWriter(Writer):
                 self.patches.change_items(filters.value, [index])
                 return
         self.patches.change_items(self.links(site), [self.index(site)])
-        self._unlist(self.resolved(site))
+        self._unlist(site)
 
     def disconnect(self, site: EditSite) -> None:
         """Remove all links of the connection from this document."""
         self._require_own(site)
-        self._unlist(self.resolved(site))
+        self._unlist(site)
         if self.document(site.document).find(site.path[:2]) is None:
             return  # Only `neighbours` declares the link.
         name = None if self.is_short(site) else _scalar_text(self.link(site), "connection")
@@ -68,28 +68,38 @@ class TopologyWriter(Writer):
         ]
         self.patches.change_items(links, gone or [self.index(site)])
 
-    def limit(self, site: EditSite, hops: int) -> None:
-        """Set `max_hops` on a link."""
-        self.count(site, "max_hops", hops)
+    def limit(self, site: EditSite, hops: int, counter: str = "") -> None:
+        """Set `max_hops` on a link, and its `counter` if one is given."""
+        values = {"max_hops": str(hops)}
+        if counter:
+            values["counter"] = yaml_name(counter)
+        self._set_keys(site, values)
 
     def limit_subscriptions(self, site: EditSite, away: int) -> None:
         """Set `demand_hops` on a link."""
-        self.count(site, "demand_hops", away)
+        self._set_keys(site, {"demand_hops": str(away)})
 
-    def count(self, site: EditSite, key: str, value: int) -> None:
-        """Set a numeric key of a link, appending the key if it is missing."""
+    def _set_keys(self, site: EditSite, values: dict[str, str]) -> None:
+        """Set some keys of a link, and append those that are missing."""
         if self.is_short(site):
-            tail, head = map(yaml_name, self.ends(self.resolved(site)))
-            self._write_out(site, f"{{between: [{tail}, {head}], {key}: {value}}}")
+            tail, head = self._short_ends(site)
+            settings = ", ".join(f"{key}: {value}" for key, value in values.items())
+            self._write_out(site, f"{{between: [{tail}, {head}], {settings}}}")
             return
         link = self.link(site)
-        setting = link.get(key)
-        if setting is not None:
-            if setting.via or setting.alias is not None:
+        missing = []
+        for key, value in values.items():
+            setting = link.get(key)
+            if setting is None:
+                missing.append(f"{key}: {value}")
+            elif setting.via or setting.alias is not None:
                 raise Unpatchable("the limit comes from an anchor or a merge key")
-            self.patches.replace_scalar(setting.value, str(value))
-        else:
-            self.patches.change_items(link, (), {len(link.children) // 2 - 1: [f"{key}: {value}"]})
+            elif "{" in (_scalar_text(link, key) or ""):
+                raise Unpatchable("the limit comes from a row; edit its cell")
+            else:
+                self.patches.replace_scalar(setting.value, value)
+        if missing:
+            self.patches.change_items(link, (), {len(link.children) // 2 - 1: missing})
 
     def add_filter(self, site: EditSite, filter_: str) -> None:
         """Append a filter to the `topics` of a link."""
@@ -112,7 +122,8 @@ class TopologyWriter(Writer):
         first, last = order
         names = [self.source(entry.value) for entry in ends if entry is not None]
         self._replace(first.key, last.value, f"between: [{', '.join(names)}]")
-        self.rewriting.set_neighbours(*self.ends(self.resolved(site)), are_linked=True)
+        if resolved := self.resolved(site):
+            self.rewriting.set_neighbours(*self.ends(resolved), are_linked=True)
 
     def move_before(self, site: EditSite, other: EditSite) -> None:
         """Move a single-line filter above another filter of the same link."""
@@ -173,9 +184,10 @@ class TopologyWriter(Writer):
         else:
             self.patches.replace_value(pair, text)
 
-    def _unlist(self, link: Link) -> None:
+    def _unlist(self, site: EditSite) -> None:
         """Remove the ends of a link from each other's ``neighbours``, unless another two-way link joins them."""
-        if not parallel_links(self.loaded, link):
+        link = self.resolved(site)
+        if link is not None and not parallel_links(self.loaded, link):
             self.rewriting.set_neighbours(*self.ends(link), are_linked=False)
 
     def _require_own(self, site: EditSite) -> None:
@@ -192,13 +204,22 @@ class TopologyWriter(Writer):
         self._require_own(site)
         return not isinstance(self.document(site.document).find(site.path[:2]), MappingNode)
 
-    def resolved(self, site: EditSite) -> Link:
-        """Return the record of the link at the given source location."""
+    def resolved(self, site: EditSite) -> Link | None:
+        """Return the record of the link at the given source location, or None for a shared entry."""
         assert self.loaded.topology is not None
         for link in self.loaded.topology.links:
             if route_of(link.place) == (site.document, site.path[:2]):
                 return link
-        raise self.unsupported(site)
+        return None
+
+    def _short_ends(self, site: EditSite) -> list[str]:
+        """Return the two brokers or selectors of a short link as YAML."""
+        if link := self.resolved(site):
+            return [*map(yaml_name, self.ends(link))]
+        pair = self.document(site.document).find(site.path[:2])
+        if not isinstance(pair, SequenceNode):
+            raise self.unsupported(site)
+        return [*map(self.source, pair.items)]
 
     def ends(self, link: Link) -> tuple[str, str]:
         """Return the names of a link's brokers."""
@@ -230,11 +251,12 @@ class TopologyWriter(Writer):
         return index
 
     def source(self, node: Node) -> str:
-        """Return the source text of a scalar."""
-        if not isinstance(node, ScalarNode):
-            raise Unpatchable("expected a broker name")
+        """Return the source text of a broker name or a selector."""
         start, end = self.patches.place_of(node)
-        return self.patches.text.text[start:end]
+        text = self.patches.text.text[start:end]
+        if not isinstance(node, ScalarNode) and not text.startswith(("[", "{")):
+            raise Unpatchable("the selector is not written in brackets or braces")
+        return text
 
 
 def _scalar_text(link: MappingNode, key: str) -> str | None:

@@ -36,8 +36,9 @@ def expected(text: str) -> list[Late]:
                     if way is not None and way.ms > budget:
                         late.append((-way.ms, colour, source, dest, way.walk))
         if late:
-            # Take the slowest pair. Break ties by colour, then by pair.
-            _, colour, _, _, walk = min(late)
+            # Take the slowest pair, in normal operation if that is late. Break ties by colour, then by pair.
+            normal = [way for way in late if not context.topology.colours[way[1]].has_failures]
+            _, colour, _, _, walk = min(normal or late)
             pairs = {(source, dest) for _, _, source, dest, _ in late}
             names = tuple(context.topology.brokers[at].id for at in walk)
             found.append(Late(topic.name, f"c{colour}", names, len(pairs)))

@@ -1,0 +1,106 @@
+"""Finds the key that an unknown key stands for: a similar spelling, or the word of another product."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final, NamedTuple
+
+from momlint.base.spelling import nearest
+from momlint.model.topology.validation.slots import home_of
+
+#: A key that is valid in another section counts as a misspelling only at this similarity or above.
+_VERY_ALIKE = 0.8
+
+
+class MeantKey(NamedTuple):
+    """A valid key. It has `advice` if the user must do more than rename the unknown key."""
+
+    key: str
+    advice: str = ""
+
+
+_LINKS = MeantKey("links", "list them under `links`, as `[a, b]` for both directions or `{from: a, to: b}` for one")
+_BRIDGES = MeantKey(
+    "links",
+    'list them under `links`, as in `{from: a, to: b, topics: ["sales/#"]}`, and name the product, as in '
+    "`routing: {product: mosquitto}`",
+)
+_FILTERS = MeantKey("topics", 'list the filters that the link forwards, as in `topics: ["sales/#"]`')
+_REMAPPING = MeantKey("topics", 'rename topics in a filter, as in `topics: [{filter: "sales/#", add: eu/}]`')
+_DIRECTION = MeantKey("from", "write `from: a` and `to: b` for one direction, or `between: [a, b]` for both")
+_EXCEPTION = MeantKey(
+    "between",
+    'leave out brokers in an end, as in `{name: "edge-*", except: [edge-1]}`, or block topics, as in '
+    '`topics: [{filter: "debug/#", deny: true}, "#"]`',
+)
+_STANDBY = MeantKey("alternatives", "map an end to its standbys, as in `alternatives: {hub-a: [hub-b]}`")
+_ROWS = MeantKey("for_each", "repeat the entry with `for_each: sites.csv`, and use a column as `{site}`")
+_CLUSTERS = MeantKey(
+    "links", "write a cluster as one broker, or tag its members and link them with `[{tag: core}, {tag: core}]`"
+)
+_LABEL = MeantKey("tags", "keep it in a comment, or as a label in `tags`")
+_LABEL_WORDS = "owner team label role description comment note"
+_ROW_WORDS = "row csv inventory loop with_item"
+
+#: Section → valid key → other words for it, without a final s. The empty section is the top level.
+_OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
+    "": {
+        _LINKS: "connection edge channel peer",
+        _BRIDGES: "bridge federation shovel leafnode",
+        _CLUSTERS: "cluster",
+        MeantKey("brokers"): "node server router",
+        MeantKey("topics"): "subject flow requirement",
+        MeantKey("include"): "import",
+    },
+    "links": {
+        _FILTERS: "filter pattern subject forward allow",
+        _REMAPPING: "prefix remap rewrite add strip local_prefix remote_prefix",
+        _DIRECTION: "direction directed bidirectional duplex one_way oneway two_way both host remote",
+        _EXCEPTION: "except exclude deny",
+        _STANDBY: "standby backup failover fallback",
+        _ROWS: _ROW_WORDS,
+        MeantKey("id"): "name",
+        MeantKey("from"): "source src",
+        MeantKey("to"): "target destination dest dst",
+        MeantKey("cost"): "weight",
+        MeantKey("latency_ms"): "delay delay_m",
+        MeantKey("max_hops"): "hop hop_limit",
+    },
+    "brokers": {
+        _LABEL: _LABEL_WORDS,
+        _ROWS: _ROW_WORDS,
+        MeantKey("site"): "region zone location datacenter datacentre dc city country area",
+        MeantKey("neighbours"): "peer",
+        MeantKey("except"): "exclude",
+    },
+    "topics": {
+        _LABEL: _LABEL_WORDS,
+        _ROWS: _ROW_WORDS,
+        MeantKey("publishers"): "producer sender from",
+        MeantKey("subscribers"): "consumer receiver to",
+        MeantKey("topic"): "filter subject",
+        MeantKey("except"): "exclude",
+    },
+    "routing": {MeantKey("product"): "kind vendor"},
+    "failures": {
+        MeantKey("machines"): "node host server worker vm",
+        MeantKey("zones"): "az availability_zone availabilityzone rack",
+        MeantKey("drains"): "eviction disruption upgrade maintenance",
+        MeantKey("brokers"): "pod member replica",
+        MeantKey("takeover"): "failover standby",
+    },
+}
+
+
+def meant_key(path: tuple[str | int, ...], known: Collection[str]) -> MeantKey | None:
+    """Return the one of the `known` keys that the unknown key at `path` stands for, or None."""
+    key = str(path[-1])
+    word = key.lower().replace("-", "_").removesuffix("s")
+    section = str(path[0]) if len(path) > 1 else ""
+    # A selector in any section has the attributes of a broker.
+    for meant, words in _OTHER_WORDS.get("brokers" if "site" in known else section, {}).items():
+        if meant.key in known and word in words.split():
+            return meant
+    # Take `broker` for a misspelt `brokers`, but do not take a misplaced `recovery` for `delivery`.
+    near = nearest(key, known, _VERY_ALIKE) if home_of(key) else nearest(key, known)
+    return None if near is None else MeantKey(near)
