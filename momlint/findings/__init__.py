@@ -491,6 +491,8 @@ class Proof:
     exempt_routes: int = 0
     #: Names those routes, up to `momlint.analysers.ledger.MAX_EXEMPTIONS` for each topology.
     exemptions: tuple[ExemptRoute, ...] = ()
+    #: The brokers of ``failures.unprotected``.
+    unprotected: tuple[str, ...] = ()
     #: The names that applications use with a right that the input shows, and the number of those applications.
     client_names: int = 0
     clients: int = 0

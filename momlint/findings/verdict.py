@@ -310,3 +310,5 @@ class Verdict(NamedTuple):
     #: The failed ones come first, and then those with the most services.
     deployments: tuple[DeploymentState, ...] = ()
     exemptions: tuple[ExemptRoute, ...] = ()
+    #: The brokers whose routes are exempt while a tolerated failure leaves them no path.
+    unprotected: tuple[str, ...] = ()

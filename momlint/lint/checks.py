@@ -100,7 +100,7 @@ def _add_client_claims(proof: Proof, opened: Opened) -> None:
 
 
 def _counted_nodes(topology: Topology) -> Proof:
-    """Return the external brokers of a topology, and the nodes that have another noun."""
+    """Return the external brokers of a topology, the unprotected ones, and the nodes that have another noun."""
     names, proof = topology.names, Proof()
     external: list[tuple[Noun, str]] = []
     for broker in topology.brokers:
@@ -111,6 +111,9 @@ def _counted_nodes(topology: Topology) -> Proof:
             proof.resources[noun] = proof.resources.get(noun, 0) + 1
     proof.external = tuple(name for noun, name in external if noun == BROKER)
     proof.external_resources = tuple((noun, name) for noun, name in external if noun != BROKER)
+    if topology.tolerate is not None:
+        for brokers in topology.tolerate.unprotected_entries.values():
+            proof.unprotected += tuple(names.shown(topology.brokers[number].id) for number in brokers)
     return proof
 
 

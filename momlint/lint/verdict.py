@@ -54,7 +54,15 @@ def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdi
     else:
         status = Status.NOTHING_TO_PROVE
     assumptions = tuple(_assumptions(proof))
-    return Verdict(status, properties, requirements, assumptions, proof.coverage, exemptions=proof.exemptions)
+    return Verdict(
+        status,
+        properties,
+        requirements,
+        assumptions,
+        proof.coverage,
+        exemptions=proof.exemptions,
+        unprotected=tuple(sorted(set(proof.unprotected))),
+    )
 
 
 def _property_states(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Iterator[PropertyState]:
@@ -221,7 +229,16 @@ def combine(verdicts: Sequence[Verdict]) -> Verdict:
     coverage = total_coverage(verdict.coverage for verdict in verdicts)
     exemptions = [route for verdict in verdicts for route in verdict.exemptions]
     exemptions.sort(key=_exemption_order)
-    return Verdict(status, properties, tuple(requirements), assumptions, coverage, exemptions=tuple(exemptions))
+    unprotected = {broker for verdict in verdicts for broker in verdict.unprotected}
+    return Verdict(
+        status,
+        properties,
+        tuple(requirements),
+        assumptions,
+        coverage,
+        exemptions=tuple(exemptions),
+        unprotected=tuple(sorted(unprotected)),
+    )
 
 
 def _exemption_order(route: ExemptRoute) -> tuple[bool | str, ...]:

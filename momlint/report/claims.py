@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from momlint.base.phrasing import counted, joined
+from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, ProvedStatement, Report
 from momlint.findings.verdict import (
     Property,
@@ -172,6 +172,9 @@ def _scope(report: Report, *, is_brief: bool = False) -> Iterator[str]:
         yield from remarks
     elif scopes:
         yield " ".join([f"Scope: {next(iter(scopes.values()))}.", *remarks])
+    if brokers := report.verdict.unprotected:
+        names = listed(brokers) if is_brief else listed(brokers, len(brokers))
+        yield f"Unprotected: {names}. A route with an end there is exempt if a tolerated failure cuts it."
 
 
 def _delivery_scopes(report: Report) -> dict[str, str]:

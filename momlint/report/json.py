@@ -71,6 +71,7 @@ def verdict_object(verdict: Verdict) -> dict[str, Any]:
         "census": census_object(verdict.census),
         "deployments": [*map(_deployment, verdict.deployments)],
         **({"exemptions": [route._asdict() for route in verdict.exemptions]} if verdict.exemptions else {}),
+        **({"unprotected": list(verdict.unprotected)} if verdict.unprotected else {}),
     }
 
 

@@ -8,7 +8,8 @@ verdict:
   doubts: all
 why: >-
   A topic, budget, `tolerate` item or `takeover` entry that selects nothing holds in every network. It would pass even
-  if the property that you mean were broken, so momlint withholds the proof.
+  if the property that you mean were broken, so momlint withholds the proof. An item of `unprotected` that exempts no
+  route would hide a later loss of redundancy.
 remedy: >-
   Correct the selectors, so that the entry has a route between two brokers, a forbidden broker, a failure or a
   failover target. Remove an entry that you do not need.

@@ -15,7 +15,8 @@ why: >-
   element although another path exists. That finding points to `tolerate`, or to `colours` if `tolerate` does not
   cover the failure.
 remedy: >-
-  If no path remains, add one that avoids the failed elements, or lower `tolerate`. If the tables do not use the
+  If no path remains, add one that avoids the failed elements, or lower `tolerate`. To accept a site with one
+  uplink, list its broker under `failures.unprotected`. If the tables do not use the
   remaining path, run `momlint plan` to generate recovery tables, or use `protocol: shortest-path`.
 mend: >-
   No automatic fix: add a physical link, lower `tolerate`, or replace the static tables with recovery tables from

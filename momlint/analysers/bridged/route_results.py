@@ -19,7 +19,7 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
-from momlint.analysers.bridged.model.scenarios import Scenario, split_nodes
+from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated, split_nodes
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.analysers.bridged.solver.cross_check import Engines
@@ -112,7 +112,7 @@ class RouteResults(StalledRouteSearch):
         return ScenarioResults(self._usual).refusals
 
     def of(self, scenario: Scenario) -> ScenarioResults:
-        """Return the results of a scenario. Only a colour exempts the routes that it disconnects."""
+        """Return the results of a scenario. A colour or ``unprotected`` exempts the routes that it disconnects."""
         results = ScenarioResults(self._verdict_of(scenario))
         if self._repaired is not None:
             repaired = self._repaired._verdict_of(replace(scenario, normal=self._repaired._relay))
@@ -120,7 +120,8 @@ class RouteResults(StalledRouteSearch):
             self._repaired.undecided.clear()
             leaks = [trip._replace(relay=trip.relay or repaired.relay) for trip in repaired.forbidden]
             results.verdict = replace(results.verdict, leaked=repaired.leaked, forbidden=leaks)
-        exemptions = ScenarioExemptions(scenario) if scenario.colour is not None else None
+        may_cut_off = self._relay.topology.unprotected and scenario.failed and is_tolerated(scenario)
+        exemptions = ScenarioExemptions(scenario) if scenario.colour is not None or may_cut_off else None
         stalled = self._stalled_on_the_way(scenario, results.stores)
         if self._relay.topology.clusters:
             for requirement in self.requirements:
@@ -176,7 +177,9 @@ class RouteResults(StalledRouteSearch):
         if successor is None:
             yield "exempt", everyone
             return
-        if exemptions is not None:
+        if exemptions is not None and scenario.colour is None:
+            yield "exempt", exemptions.cut_off(everyone, routes.subscriber.broker)
+        elif exemptions is not None:
             yield "exempt", exemptions.split(everyone, routes.subscriber)[0]
         yield "exempt", bit_set(broker for broker, target in moved.items() if target is None)
         if results.verdict.stops(key, routes.client) or results.verdict.stops(key, successor.client):

@@ -170,6 +170,10 @@ class RoutedAnalysis:
             about_budgets += drafts if name.family == "budget" else ()
             yield from drafts
         self._run_accounting()
+        if topology.unprotected and selects("MOM205"):
+            from momlint.analysers.routed.diagnosis.idle_unprotected import idle_entries
+
+            yield from self._run_unrelated("MOM205", idle_entries)
         if self._checks_budgets():
             confirm_budgets(self.context, about_budgets)
         for policy in self.request.policies:

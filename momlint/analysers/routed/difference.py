@@ -218,6 +218,7 @@ class _Results:
         self.is_required = positions >= 0
         self.arrives = self._spread(self._measured.arrives)
         self.is_down = self._spread(self._measured.is_down)
+        self.is_cut_off = self._spread(side.outcomes.cut_off(self._colour))
         self.is_late = self._spread(side.outcomes.late(self._colour))
 
     def _spread(self, mask: NDArray[np.bool_]) -> NDArray[np.bool_]:
@@ -329,10 +330,10 @@ class _Versions:
 
     def _broken(self, case: _Case, old: _Results, new: _Results) -> Iterator[_Change]:
         """Yield the routes that do not hold, although they did or were not required."""
-        is_lost = new.is_required & ~new.arrives
+        is_lost = new.is_required & ~new.arrives & ~new.is_cut_off
         if case.before == case.after:
             # Both versions have the same failed brokers, so only a change to `takeover` brings an end down or up.
-            is_new = ~old.is_required | old.is_down
+            is_new = ~old.is_required | old.is_down | old.is_cut_off
             is_broken = is_lost & (old.arrives | (is_new & ~new.is_down))
             may_be_broken = new.is_late & (old.arrives | is_new)
         else:
@@ -357,7 +358,7 @@ class _Versions:
             "moved": is_kept & ~old.arrives & new.is_late,
             "mended": is_kept & ~old.arrives & ~new.is_late,
             "added": ~old.is_required & new.arrives & is_apart,
-            "dropped": old.is_required & ~new.is_required & ~old.is_down & is_apart,
+            "dropped": (old.is_required & ~new.is_required & ~old.is_down & is_apart) | (old.arrives & new.is_cut_off),
         }
         for kind, mask in masks.items():
             changes.update((route, _Change(kind, route)) for route in np.flatnonzero(mask).tolist())

@@ -18,6 +18,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.latency import timings
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.analysers.routed.overlay.unprotected import cut_off
 from momlint.base.decimals import decimal_of
 from momlint.findings.change_records import Overrun
 
@@ -138,6 +139,10 @@ class RouteOutcomes:
             if topic.max_hops is not None and hops > topic.max_hops:
                 overruns.append(Overrun(topic.name, "max_hops", Fraction(topic.max_hops)))
         return RouteOutcome("late" if overruns else "holds", hops, latency_ms, tuple(overruns))
+
+    def cut_off(self, colour: int) -> NDArray[np.bool_]:
+        """Return the mask of the ``lost`` routes that ``failures.unprotected`` exempts in a colour."""
+        return cut_off(self.topology, self.overlay, colour, self.routes)
 
     def late(self, colour: int) -> NDArray[np.bool_]:
         """Return the mask of the routes whose `outcome` in a colour is ``late``."""

@@ -48,7 +48,7 @@ def _computes_next_hops(context: CheckContext) -> bool:
 def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
     """Yield what the delivery queries hold besides the topology's own links, tables and colours."""
     topology = context.topology
-    if _computes_next_hops(context) or topology.takeover:
+    if _computes_next_hops(context) or topology.takeover or topology.unprotected:
         yield Trusted.PATHS
     if topology.tolerate is not None and context.keeps:
         yield Trusted.SELECTED_FAILURES

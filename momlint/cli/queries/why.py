@@ -114,7 +114,11 @@ def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engin
     data = _as_json(result) | {"holds": outcome.status == "holds" and choices.code == exits.OK} | choices.data
     chains = chains_of(query.opened, _crossings(question))
     if not result.arrives:
-        return _Answer(success=False, lines=[*_describe_loss(result)], data=data, chains=chains)
+        lines = [*_describe_loss(result)]
+        if question.is_cut_off(homes):
+            lines.append("The route is exempt in this failure, because `failures.unprotected` lists one of its ends.")
+            data["exempt"] = True
+        return _Answer(success=False, lines=lines, data=data, chains=chains)
 
     topics = [
         topic for topic in query.topology.topics if homes[0] in topic.publishers and homes[1] in topic.subscribers

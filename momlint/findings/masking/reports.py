@@ -76,6 +76,7 @@ def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
         census=census,
         deployments=deployments,
         exemptions=exemptions,
+        unprotected=tuple(map(mask_text, verdict.unprotected)),
     )
 
 

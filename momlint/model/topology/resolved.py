@@ -430,6 +430,10 @@ class Tolerate:
     alternatives: tuple[ToleratedCase, ...] = ()
     #: The first use of each key.
     key_places: Mapping[str, Place] = field(default_factory=dict, compare=False)
+    #: The brokers that a failure may cut off, with everything that they run.
+    unprotected: frozenset[int] = frozenset()
+    #: The brokers that each item of ``failures.unprotected`` selects.
+    unprotected_entries: Mapping[Place, Sequence[int]] = field(default_factory=dict, compare=False)
 
     @property
     def cases(self) -> tuple[ToleratedCase, ...]:
@@ -521,6 +525,11 @@ class Topology:
     def place(self) -> Place:
         """Return the location of the topology's ``momlint:`` key."""
         return Place(0, ("momlint",), "key")
+
+    @property
+    def unprotected(self) -> frozenset[int]:
+        """Return the brokers that a tolerated failure may cut off."""
+        return frozenset() if self.tolerate is None else self.tolerate.unprotected
 
     def with_hosted(self, brokers: Iterable[int]) -> list[int]:
         """Return some brokers and everything that fails with them, in order."""

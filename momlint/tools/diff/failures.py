@@ -9,10 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
+from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
 from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, scenario_in, scenario_of, tolerated
+from momlint.analysers.bridged.model.scenarios import (
+    Scenario,
+    colours_of,
+    is_tolerated,
+    scenario_in,
+    scenario_of,
+    tolerated,
+)
+from momlint.analysers.bridged.search.arrivals import bit_set
 from momlint.findings.change_records import FailureScenario, FlowChange
 from momlint.tools.diff.difference import Difference
 
@@ -52,8 +61,29 @@ class FailureDifference:
         difference = Difference(self._in_old(scenario).working, scenario.working, self._renamed)
         colour = None if scenario.colour is None else scenario.colour.name
         failure = FailureScenario(scenario.names, colour)
+        may_cut_off = self._new.topology.unprotected and scenario.failed and is_tolerated(scenario)
+        exemptions = ScenarioExemptions(scenario) if may_cut_off else None
         for origin in self._renamed.values():
-            yield from (change._replace(failure=failure) for change in difference.changes(origin))
+            for change in difference.changes(origin):
+                parts = [change] if exemptions is None else self._divided(change, origin, scenario, exemptions)
+                yield from (part._replace(failure=failure) for part in parts)
+
+    def _divided(
+        self, change: FlowChange, origin: str, scenario: Scenario, exemptions: ScenarioExemptions
+    ) -> Iterator[FlowChange]:
+        """Separate the destinations that ``failures.unprotected`` exempts. A loss there is not breaking."""
+        numbers, moved = self._new.numbers, scenario.moved
+        publishers = bit_set(_homes(numbers[origin], moved.publishers))
+        exempt: list[str] = []
+        required: list[str] = []
+        for broker in change.destinations:
+            homes = _homes(numbers[broker], moved.subscribers) if broker in numbers else []
+            is_exempt = homes and all(exemptions.cut_off(publishers, home) == publishers for home in homes)
+            (exempt if is_exempt else required).append(broker)
+        if required:
+            yield change._replace(destinations=tuple(required))
+        if exempt:
+            yield change._replace(destinations=tuple(exempt), breaking=False)
 
     def _in_old(self, scenario: Scenario) -> Scenario:
         """Return the same failures in the old version.
@@ -79,6 +109,11 @@ class FailureDifference:
         if same_name and len(same_failures.failed) < len(scenario.failed):
             return scenario_in(old, same_name[0])
         return same_failures
+
+
+def _homes(server: int, moves: Mapping[int, int | None]) -> list[int]:
+    """Return the brokers whose clients a broker serves."""
+    return [server, *(home for home, target in moves.items() if target == server)]
 
 
 def _link_names(relay: Relay, links: Iterable[int]) -> set[str]:

@@ -113,6 +113,7 @@ class Removal:
         for document_index, document in self._documents:
             self._tables(document_index, document, name)
             self._takeover(document_index, document, name)
+            self._unprotected(document_index, document, name)
             for index, link in _items(document.find(("links",))):
                 self._from_lists(
                     document_index, ("links", index, "alternatives"), _value(link, "alternatives"), name, None
@@ -205,6 +206,11 @@ class Removal:
             return True
         names = [text for key in SCENARIO_KEYS for text in _texts(_value(row, key))]
         return bool(names) and set(names) <= self._colours
+
+    def _unprotected(self, document_index: int, document: Document, name: str) -> None:
+        for index, item in _items(document.find(("failures", "unprotected"))):
+            if isinstance(item, ScalarNode) and item.text == name:
+                self._take((document_index, ("failures", "unprotected", index)), "other reference")
 
     def _takeover(self, document_index: int, document: Document, name: str) -> None:
         base = ("failures", "takeover")

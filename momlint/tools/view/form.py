@@ -317,6 +317,7 @@ class DrawnScenario(NamedTuple):
     - `says`: a summary of what the proof shows.
     - `faults`: the links and the brokers that are at fault, or None if they are the same as in normal operation.
     - `accepts_cuts`: in a routed topology, whether a route without a path is exempt.
+    - `cut_off`: in a routed topology, the ends of the routes that ``failures.unprotected`` exempts.
     """
 
     name: str
@@ -337,6 +338,7 @@ class DrawnScenario(NamedTuple):
     lacks_routes: bool = False
     faults: tuple[tuple[int, ...], tuple[int, ...]] | None = None
     accepts_cuts: bool = False
+    cut_off: tuple[tuple[int, int], ...] = ()
 
 
 class DrawnPath(NamedTuple):

@@ -138,7 +138,7 @@ def _routed_status(picture: Picture, pair: Pair, scenario: int, topic: int | Non
     is_down = not picture.ways[delivery.ways[0]].stops
     has_moved = pair.tail in shown.brokers or pair.head in shown.brokers
     is_accepted = shown.accepts_cuts and pair.usual.status != "cut" and not has_moved
-    return "exempt" if is_down or is_accepted else "lost"
+    return "exempt" if is_down or is_accepted or (pair.tail, pair.head) in shown.cut_off else "lost"
 
 
 def violated_pairs(picture: Picture, scenario: int) -> Iterator[tuple[Pair, PairDelivery]]:

@@ -96,7 +96,7 @@ def draw(
 
 
 def accept_cuts(picture: Picture, findings: Sequence[Finding], topology: Topology) -> None:
-    """Mark the declared scenarios whose routes without a path are exempt, because no error reports them."""
+    """Mark the routes without a path that are exempt: in accepted scenarios, and at unprotected brokers."""
     errors = (finding for finding in findings if finding.severity == "error" and finding.code in ("MOM503", "MOM506"))
     reported = {finding.data.get("colour") for finding in errors}
     elements = Elements.of(topology)
@@ -105,6 +105,24 @@ def accept_cuts(picture: Picture, findings: Sequence[Finding], topology: Topolog
             continue
         if topology.tolerate is None or not elements.promises(topology.tolerate, state.links, state.brokers):
             picture.states[number] = state._replace(accepts_cuts=True)
+    if topology.tolerate is not None and topology.unprotected:
+        for number, state in enumerate(picture.states):
+            if elements.promises(topology.tolerate, state.links, state.brokers):
+                picture.states[number] = state._replace(cut_off=_cut_off(picture, topology, number))
+
+
+def _cut_off(picture: Picture, topology: Topology, scenario: int) -> tuple[tuple[int, int], ...]:
+    """Return the ends of the routes that a tolerated failure cuts, and that have an unprotected end."""
+    is_down, routes = picture.states[scenario].brokers.__contains__, []
+    for pair in picture.pairs:
+        if pair.others.get(scenario, pair.usual).status != "cut" or pair.usual.status == "cut":
+            continue
+        ends = zip((pair.tail, pair.head), ROLES, strict=True)
+        if any(
+            {home, server_of(topology.takeover, home, role, is_down)} <= topology.unprotected for home, role in ends
+        ):
+            routes.append((pair.tail, pair.head))
+    return tuple(routes)
 
 
 def _with_takeovers(topology: Topology, state: DrawnScenario) -> DrawnScenario:

@@ -88,6 +88,11 @@ def test_removing_a_broker_removes_its_links_and_topic_references() -> None:
     assert after == wanted.replace("    subscribers:\n      - c\n", "")
 
 
+def test_removing_an_unprotected_broker() -> None:
+    text = BLOCK + "failures:\n  tolerate: {links: 1}\n  unprotected: [a, c]\n"
+    assert edited(text, lambda editing: editing.remove_broker("c")).endswith("  unprotected: [a]\n")
+
+
 def test_removing_a_topic() -> None:
     after = edited(BLOCK, lambda editing: editing.remove_topic("t"))
     assert after == BLOCK.replace("  t: {publishers: [a], subscribers: [b, c]}  # temperatures\n", "")

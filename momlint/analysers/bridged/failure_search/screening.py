@@ -25,9 +25,10 @@ from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER,
 from momlint.analysers.bridged.failure_search.smt_goals import Goals
 from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
 from momlint.analysers.bridged.failure_search.smt_tolerance import ToleranceQuery, merged
+from momlint.analysers.bridged.failure_search.smt_unprotected import Surroundings
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import FailureUnit
+from momlint.analysers.bridged.model.scenarios import FailureUnit, movable_brokers
 from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.solving.limits import GaveUp
@@ -201,6 +202,8 @@ class Screening:
         if outlined is None:
             return FailureModel(outcomes.relay, partial(self._criteria.is_spared, outcomes))
         parts = {part for outline in map(outcomes.outlines.of, outlined) if outline for part in outline.parts}
+        if not outcomes.relay.topology.unprotected.isdisjoint(parts):
+            parts.update(movable_brokers(outcomes.relay))  # A moved link may reconnect an unprotected broker.
 
         def is_spared(unit: FailureUnit) -> bool:
             return parts.isdisjoint((*unit.connections, *unit.brokers)) or self._criteria.is_spared(outcomes, unit)
@@ -247,10 +250,11 @@ def _large_groups(outcomes: Outcomes, requirements: Sequence[Requirement], model
     if len(requirements) < MANY_ALIKE:
         return {}
     exposure = cache(model.exposure)
+    surroundings = Surroundings(model, outcomes.pruner.leaves)
     groups: dict[Hashable, list[int]] = defaultdict(list)
     for position, requirement in enumerate(requirements):
         if (outline := outcomes.outlines.of(requirement)) is not None:
-            groups[outline.number, *map(exposure, outline.parts)].append(position)
+            groups[outline.number, surroundings.of(outline.parts), *map(exposure, outline.parts)].append(position)
     return {group[0]: group for group in groups.values() if len(group) >= MANY_ALIKE}
 
 

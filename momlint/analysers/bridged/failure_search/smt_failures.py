@@ -47,6 +47,8 @@ class FailureConditions:
     def __init__(self) -> None:
         self.variables: list[str] = []
         self.conjunctions: dict[tuple[Condition, ...], str] = {}
+        #: Disjunctions that every query asserts.
+        self.clauses: list[tuple[Condition, ...]] = []
         self._implied: dict[Condition, frozenset[Condition]] = {}
 
     def variable(self) -> str:

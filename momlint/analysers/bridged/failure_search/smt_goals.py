@@ -13,13 +13,15 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Set
 from dataclasses import replace
+from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.failure_search.smt_clients import PlacedEnds, placed_ends
-from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition
+from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, Condition
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs, Unrolled, without_visited_sets
 from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DeliveryQuery, GoalRoutes
+from momlint.analysers.bridged.failure_search.smt_unprotected import LinkChain, Protection, protection_of
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, TooLarge, whole
 from momlint.analysers.bridged.model.delays import exact_time
 from momlint.analysers.bridged.model.end_nodes import EndNodes
@@ -88,10 +90,14 @@ class Goals:
         #: The entries with a client that has standbys. Their graphs also publish at takeover targets that it avoids.
         topics = graphs.model.relay.topology.topics
         self._approximate = {topic.name for topic in topics if any(end.standbys for end in topic.clients)}
+        self._unprotected = graphs.model.relay.topology.unprotected
+        self._protection: dict[str, Protection] = {}
+        #: The broker of each end node.
+        self._attached: dict[int, int] = {}
 
     def add_requirements(self, requirements: Iterable[Requirement], normal: DeliveryVerdict) -> None:
         """Add the violations that normal operation lacks. Raises `TooLarge`."""
-        spread = self._with_end_nodes([placed_ends(entry, self._model) for entry in requirements], normal)
+        spread = self._with_end_nodes([self._placed(entry) for entry in requirements], normal)
         relaxed = replace(without_visited_sets(self._union), wanted=())
         scope = BoundedScope(relaxed)
         follower = Follower(relaxed, [clients.requirement for clients in spread], scope)
@@ -102,7 +108,16 @@ class Goals:
             except TooLarge:
                 self.deliveries.append(self._by_prefixes(clients, normal))
             else:
-                self.deliveries += (self._of_class(clients, followed_class, normal) for followed_class in followed)
+                for followed_class in followed:
+                    self.deliveries.append(self._of_class(clients, followed_class, normal))
+
+    def _placed(self, requirement: Requirement) -> PlacedEnds:
+        """Place the ends of a requirement, and record their protection."""
+        placed = placed_ends(requirement, self._model)
+        if self._unprotected:
+            protected = placed_ends(requirement.without(self._unprotected), self._model)
+            self._protection[requirement.topic.name] = protection_of(placed, protected, self._model)
+        return placed
 
     def _with_end_nodes(self, spread: list[PlacedEnds], normal: DeliveryVerdict) -> list[PlacedEnds]:
         """Move the required delivery to the end nodes of the clients. ``never`` stays between the brokers."""
@@ -111,6 +126,7 @@ class Goals:
         working = [placed.requirement for placed in spread if placed.requirement.topic.name not in failing]
         ends = EndNodes(self._union, working)
         self._union, lowered = ends.relay, []
+        self._attached = {end.node: end.client.broker for end in ends.nodes}
         for clients in spread:
             routes = ends.routes.get(clients.requirement.topic.name)
             lowered.append(clients if routes is None else clients.at_end_nodes(routes, self._model))
@@ -158,7 +174,8 @@ class Goals:
             places = (place for place in unrolled.nodes if place[0] == subscriber.broker)
             nodes = _nodes(unrolled, (place for place in places if covers(pattern, place[1].add)))
             targets.append(_Target(is_there, nodes, normal.undelivered.get((topic.name, subscriber), 0)))
-        delivery = DeliveryQuery(unrolled.graph, self._routes(ViolationGoal("MOM502", topic.name), unrolled, targets))
+        lost = self._lost(ViolationGoal("MOM502", topic.name), unrolled, targets, self._protection.get(topic.name))
+        delivery = DeliveryQuery(unrolled.graph, lost)
         return self._with_detours(delivery, unrolled)
 
     def add_takeovers(self, requirements: Iterable[Requirement]) -> None:
@@ -194,6 +211,7 @@ class Goals:
         for (pattern, _), reasons in publishers.items():
             starts = {(broker, _UNCHANGED): model.conditions.some(conditions) for broker, conditions in reasons.items()}
             origins = [*reasons]
+            protected = model.served(set(members_of(declared_at[pattern])) - self._unprotected)
             for topic_class in classes.split(-1, [Constrained((whole(pattern),), ())], _always(origins)):
                 unrolled = self._unrolled(topic_class, starts)
                 places: dict[int, list[Place]] = defaultdict(list)
@@ -201,6 +219,7 @@ class Goals:
                     places[place[0]].append(place)
                 is_exact = not (unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
                 targets: dict[ViolationGoal, list[_Target]] = defaultdict(list)
+                receivers: dict[ViolationGoal, list[tuple[int, Condition]]] = defaultdict(list)
                 for need, condition, number in subscriptions:
                     if classes.share(topic_class, _UNCHANGED, relay.as_called(need, origins[0]).pattern) is False:
                         continue
@@ -211,7 +230,11 @@ class Goals:
                     ignored = ~served[delivered[number]] | 1 << need.broker
                     goal = ViolationGoal("MOM502", "", is_exact=is_exact and is_owed)
                     targets[goal].append(_Target(condition, _nodes(unrolled, meeting), ignored))
-                lost = tuple(routes for goal in targets for routes in self._routes(goal, unrolled, targets[goal]))
+                    is_unprotected = union.wanted[number].broker in self._unprotected
+                    receivers[goal].append((need.broker, NEVER if is_unprotected else ALWAYS))
+                lost: tuple[GoalRoutes, ...] = ()
+                for goal, ends in receivers.items():
+                    lost += self._lost(goal, unrolled, targets[goal], Protection(protected, ends))
                 delivery = DeliveryQuery(unrolled.graph, lost)
                 self.deliveries.append(self._with_detours(delivery, unrolled))
 
@@ -237,7 +260,7 @@ class Goals:
             losing.append(_Target(present[number], nodes, normal.undelivered.get((key, subscriber), 0)))
             delaying.append(_Target(present[number], nodes, normal.too_far.get((key, subscriber), 0)))
         is_exact = not (unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
-        lost = self._routes(ViolationGoal("MOM502", key, is_exact=is_exact), unrolled, losing)
+        lost = self._lost(ViolationGoal("MOM502", key, is_exact=is_exact), unrolled, losing, self._protection.get(key))
         counted = frozenset(node for node, hop in unrolled.hops.items() if union.is_hop(union.arcs[hop.step.arc]))
         if limit is None:
             return DeliveryQuery(unrolled.graph, lost)
@@ -353,6 +376,53 @@ class Goals:
                     ahead[node] = 0 if limit is None else min(longest, ahead[node] + 1)
                     if limit is not None and ahead[node] > limit:
                         raise TooLarge
+
+    def _lost(
+        self, goal: ViolationGoal, unrolled: Unrolled, targets: list[_Target], protection: Protection | None
+    ) -> tuple[GoalRoutes, ...]:
+        """Return the routes between protected brokers. Add queries of their own for the other routes."""
+        if protection is None or not (self._unprotected and targets):
+            return self._routes(goal, unrolled, targets)
+        every, unprotected = self._model.conditions.every, self._unprotected
+        brokers = {origin: self._attached.get(origin, origin) for origin, _ in unrolled.starts}
+        exposed = bit_set(origin for origin, broker in brokers.items() if broker in unprotected)
+        # A route counts if both brokers are protected, if both serve protected clients, or if a chain joins them.
+        protected, adopted, chained = [], [], []
+        for target, (broker, has_protected) in zip(targets, protection.subscribers, strict=True):
+            if broker in unprotected:
+                rest = target
+                adopted.append(rest._replace(is_there=every((target.is_there, has_protected))))
+            else:
+                protected.append(target._replace(ignored=target.ignored | exposed))
+                rest = target._replace(ignored=target.ignored | ~exposed)
+                adopted.append(rest)
+            if exposed or broker in unprotected:
+                chained.append(rest._replace(is_there=every((target.is_there, self._chain.ends[broker]))))
+        if chained:
+            starts = {origin: self._chain.starts[broker] for origin, broker in brokers.items()}
+            self._add_restricted(goal, unrolled, starts, chained)
+            starts = {origin: protection.publishers.get(brokers[origin], NEVER) for origin in members_of(exposed)}
+            self._add_restricted(goal, unrolled, starts, adopted)
+        return self._routes(goal, unrolled, protected)
+
+    @cached_property
+    def _chain(self) -> LinkChain:
+        return LinkChain(self._model)
+
+    def _add_restricted(
+        self, goal: ViolationGoal, unrolled: Unrolled, starts: Mapping[int, Condition], targets: Iterable[_Target]
+    ) -> None:
+        """Add a query for lost messages, in which some origins count only under their condition in `starts`."""
+        silent = bit_set(origin for origin, condition in starts.items() if condition == NEVER)
+        possible = (target._replace(ignored=target.ignored | silent) for target in targets if target.is_there != NEVER)
+        lost = self._routes(goal, unrolled, possible)
+        if not lost:
+            return
+        enabled = list(unrolled.graph.enabled)
+        for origin, node in unrolled.starts:
+            enabled[node] = self._model.conditions.every((enabled[node], starts.get(origin, ALWAYS)))
+        delivery = DeliveryQuery(replace(unrolled.graph, enabled=tuple(enabled)), lost)
+        self.deliveries.append(self._with_detours(delivery, unrolled))
 
     def _routes(self, goal: ViolationGoal, unrolled: Unrolled, targets: Iterable[_Target]) -> tuple[GoalRoutes, ...]:
         """Group some targets by the origins that count for them."""

@@ -2,7 +2,7 @@
 
 A route is exempt if one of its ends has failed and has no failover target, or if no chain of working links joins its
 ends. ``takeover`` moves the clients of a failed broker to a failover target. Such a route is exempt only if it would
-have no chain of working links even with its original ends working.
+have no chain of working links even with its original ends working, or if ``failures.unprotected`` lets it be cut.
 
 A set of brokers is an integer with one bit per broker.
 """
@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.model.form import Relay, ids_on_path
 from momlint.analysers.bridged.model.requirements import Subscriber
-from momlint.analysers.bridged.model.scenarios import Scenario
+from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.analysers.cut_scenarios import CutRoutes
 from momlint.analysers.tolerance import FailureCounter
@@ -80,6 +80,8 @@ class ScenarioExemptions:
         self._scenario = scenario
         self._down = bit_set(scenario.down)
         self._stranded_publishers = _without_target(scenario.moved.publishers)
+        self._unprotected = bit_set(scenario.normal.topology.unprotected)
+        self._may_cut_off = bool(self._unprotected and scenario.failed) and is_tolerated(scenario)
         # A worker may receive this object, and pickle cannot store a cached function.
         self._repaired_sources: dict[tuple[int, ...], Sequence[int]] = {}
 
@@ -122,6 +124,27 @@ class ScenarioExemptions:
         stranded = {*members_of(ends)}
         return [element.name for element in self._scenario.failed if not stranded.isdisjoint(element.brokers)]
 
+    def cut_off(self, publishers: int, home: int) -> int:
+        """Return the publishers whose route to the subscribers of `home` has an unprotected end and no chain of links.
+
+        An end is unprotected if ``failures.unprotected`` lists both its home broker and the broker that serves it.
+        """
+        moved, unprotected = self._scenario.moved, self._unprotected
+        server = moved.subscribers.get(home, home)
+        if server is None:
+            return 0
+        is_unprotected = unprotected >> home & unprotected >> server & 1
+        if not is_unprotected:
+            publishers &= unprotected
+        exempt = publishers & ~self._down & ~self.sources[server]
+        for publisher in members_of(publishers & self._down):
+            target = moved.publishers[publisher]
+            if target is None or self.sources[server] >> target & 1:
+                continue
+            if is_unprotected or unprotected >> target & 1:
+                exempt |= 1 << publisher
+        return exempt
+
     def split(self, publishers: int, subscriber: Subscriber) -> tuple[int, int]:
         """Return two sets of publishers whose route to a subscriber has no chain of working links.
 
@@ -134,9 +157,11 @@ class ScenarioExemptions:
             return publishers, 0
         reaching, home = self.sources[successor.broker], subscriber.broker
         failed_ends = (home,) if home in moved.subscribers else ()
+        accepted = self.cut_off(publishers, home) if self._may_cut_off else 0
+        publishers &= ~accepted
         cut_off = publishers & ~self._down & ~reaching
         required = cut_off & self._sources_with(failed_ends)[home] if cut_off and failed_ends else 0
-        exempt = (cut_off ^ required) | (publishers & self._stranded_publishers)
+        exempt = accepted | (cut_off ^ required) | (publishers & self._stranded_publishers)
         for publisher in members_of(publishers & self._down & ~self._stranded_publishers):
             target = moved.publishers[publisher]
             assert target is not None

@@ -16,7 +16,8 @@ from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_failures import FailureModel
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs
 from momlint.analysers.bridged.failure_search.suspects import Suspects, are_few
-from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches, loss_of
+from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches, loss_of, without_cut_off
+from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
@@ -32,6 +33,7 @@ from momlint.analysers.bridged.model.scenarios import (
 from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage, bit_set, members_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Classes, Rewritten
+from momlint.analysers.unprotected import with_uplink_advice
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Witness
 from momlint.findings.verdict import Property
@@ -211,20 +213,24 @@ class _Losses:
 
     def of(self, scenario: Scenario) -> Loss | None:
         """Return what some failures interrupt, or None if they interrupt nothing. Raises `TooLarge`."""
+        exemptions = ScenarioExemptions(scenario) if scenario.normal.topology.unprotected else None
         if self._branches is not None and (unit := _single_unit(scenario)) is not None:
             if self._branches.decides(unit):
                 self._outcomes.applied["branch failures"] += 1
-                return self._branches.loss(unit)
+                return self._branches.loss(unit, exemptions)
             if self._outages is not None:
                 self._outcomes.applied["shared failures"] += 1
-                return self._branches.summarise(*self._outages.lost(unit))
+                return self._branches.summarise(*self._outages.lost(unit), exemptions)
         if self._branches is not None and not self._may_race:
             after = PublicationCoverage(scenario.relay).delivered()
         else:
             after_failure = Outcomes(scenario.relay, engine="graph")
             after_failure.compute()
             after = delivered(after_failure)
-        return loss_of(_interrupted(scenario, self.delivered, after).items())
+        lost = _interrupted(scenario, self.delivered, after)
+        if exemptions is not None:
+            lost = without_cut_off(scenario.normal, lost, exemptions)
+        return loss_of(lost.items())
 
 
 def _single_unit(scenario: Scenario) -> Unit | None:
@@ -245,6 +251,15 @@ def _draft(code: str, scenario: Scenario, lost: Loss) -> Draft:
     )
 
 
+def _isolated_ends(scenario: Scenario, source: int, dest: int) -> list[str]:
+    """Name the ends of a route that a failure leaves without a link in its direction, except those in a failover."""
+    relay, moved = scenario.relay, scenario.moved
+    heads = (relay.arcs[number].head for numbers in relay.outs for number in numbers)
+    has_link = {source: bool(relay.outs[source]), dest: dest in heads}
+    in_failover = {*scenario.down, *moved.publishers.values(), *moved.subscribers.values()}
+    return [relay.names[end] for end in has_link if not has_link[end] and end not in in_failover]
+
+
 def interruption(code: str, scenario: Scenario, source: int, broker: int, filter_: str, affected: Affected) -> Draft:
     """Return the MOM501 or MOM502 finding for a failure after which `broker` misses messages from `source`."""
     relay, failed = scenario.normal, scenario.failed
@@ -254,7 +269,9 @@ def interruption(code: str, scenario: Scenario, source: int, broker: int, filter
         place = tolerance.place
     broker_name = relay.names[broker]
     if code == "MOM502":
-        help_ = "add a redundant path, or lower `failures.tolerate`"
+        help_ = with_uplink_advice(
+            "add a redundant path, or lower `failures.tolerate`", _isolated_ends(scenario, source, broker)
+        )
     else:
         help_ = "add a redundant path if this delivery must survive the failure"
     return Draft(

@@ -1,7 +1,7 @@
 """Checks the required deliveries of a bridged topology in normal operation and after failures.
 
 A scenario is a colour (a named failure scenario) or a failure that ``tolerate`` covers. A colour exempts the routes
-that it disconnects, whereas a tolerated failure must disconnect none.
+that it disconnects, whereas a tolerated failure may disconnect only those with an unprotected end.
 
 In a large topology, each requirement is first checked for a sample of its clients (see `sampling`), and one requirement
 stands for those that differ only in their names (see `outlines`). A set of publishers is an integer with one bit per
@@ -35,6 +35,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import (
 from momlint.analysers.bridged.fault_tolerance.failed_targets import has_failed_targets
 from momlint.analysers.bridged.fault_tolerance.resilience import delivered, interruption
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
+from momlint.analysers.bridged.fault_tolerance.unprotected import RequiredPublishers
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
@@ -223,10 +224,15 @@ class Survival:
 
     def after_tolerated(self, scenario: Scenario, requirements: Sequence[Requirement]) -> DeliveryVerdict:
         """Record and return the new violations of some requirements after a tolerated failure."""
-        return self._violations(scenario, requirements, None)
+        return self._violations(scenario, requirements, self._required_after(scenario))
+
+    def _required_after(self, tolerated: Scenario) -> RequiredPublishers | None:
+        """Return the argument `connected` of `check_requirements` for a tolerated failure."""
+        has_exemptions = self._relay.topology.unprotected and tolerated.failed
+        return RequiredPublishers(tolerated, self.requirements) if has_exemptions else None
 
     def tolerating(self, scenario: Scenario, verdict: DeliveryVerdict) -> list[Draft]:
-        """Return the findings of `after_tolerated`. A tolerated failure must disconnect no route."""
+        """Return the findings of `after_tolerated`."""
         others = requirement_drafts(replace(verdict, lost=[], stopped={}))
         clients = (replace(stopped_client(client), code="MOM502") for client in verdict.stopped.values())
         drafts = self._new([*others, *clients, *self._forbidden_takeovers(scenario)], scenario)
@@ -327,10 +333,10 @@ class Survival:
     ) -> DeliveryVerdict:
         """Record and return the verdict of a scenario, without the routes that fail alike in normal operation.
 
-        `connected` is as in `check_requirements`, or None for a tolerated failure.
+        `connected` is as in `check_requirements`.
         """
         verdict = self._in_every_way(scenario, self._check(scenario, requirements, connected), requirements, connected)
-        self._record(verdict, "MOM502" if connected is None else "MOM803")
+        self._record(verdict, "MOM502" if scenario.colour is None else "MOM803")
         self.ledger.violate("MOM819", (requirement.topic.name for requirement, _, _ in self._forbidden_moves(scenario)))
         return verdict
 
@@ -355,7 +361,11 @@ class Survival:
         if not ways.are_all(others):
             self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
         lost = {key for key, _ in first.undelivered}
-        verdicts = [(way, self._check(replace(scenario, way=way), requirements, connected, lost)) for way in others]
+        verdicts = []
+        for way in others:
+            # The picks decide which unprotected brokers a tolerated failure cuts off.
+            required = connected.under(way) if isinstance(connected, RequiredPublishers) else connected
+            verdicts.append((way, self._check(replace(scenario, way=way), requirements, required, lost)))
         self.undecided[:] = dict.fromkeys(self.undecided)
         return combined(ways, [({}, first), *verdicts])
 

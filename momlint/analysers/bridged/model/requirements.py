@@ -144,6 +144,14 @@ class Requirement(NamedTuple):
             ),
         )
 
+    def without(self, brokers: Collection[int]) -> Requirement:
+        """Return the requirement without the publishers and subscribers at some brokers."""
+        return self._replace(
+            publishers=tuple(broker for broker in self.publishers if broker not in brokers),
+            subscribers=tuple(end for end in self.subscribers if end.broker not in brokers),
+            writers=tuple(writer for writer in self.writers if writer.broker not in brokers),
+        )
+
     def published(self, relay: Relay, broker: int) -> Pattern:
         """Return the pattern of the topics as `broker` calls them."""
         read = relay.language.filter if self.topic.is_filter else relay.language.topic

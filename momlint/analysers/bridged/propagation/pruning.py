@@ -158,6 +158,7 @@ class Pruner:
         identity, prefix = relay.identity[leaf], relay.prefixes[leaf] + prefix
         # Loop detection treats all unique identities alike. A shared one blocks the messages of its other holders.
         yield relay.guards[leaf], relay.prefixes[leaf], self._holders[identity] == 1 or identity
+        yield leaf in relay.topology.unprotected
         for arc in (relay.arcs[number] for number in self._arcs_at[leaf]):
             outward = arc.tail == leaf
             if outward != publishing:

@@ -23,7 +23,7 @@ from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario
+from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, is_tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import Queries
 from momlint.analysers.bridged.storage.store_findings import StoppedStore, StoreFindings
@@ -92,9 +92,9 @@ class StalledRouteSearch(Survival):
             yield _Stalled(scenario.normal, failed, scenario.colour, links=links), requirements
 
     def connected_in(self, scenario: Scenario) -> Callable[[str, int], int] | None:
-        """Return the argument `connected` of `check_requirements` for a colour, or None for any other scenario."""
+        """Return the argument `connected` of `check_requirements` for a scenario. None requires every route."""
         if scenario.colour is None:
-            return None
+            return self._required_after(scenario) if is_tolerated(scenario) else None
         exemptions = ScenarioExemptions(scenario)
         moved = exemptions.count(self._entry_routes).moved
         return lambda key, broker: exemptions.sources[broker] | moved.get((key, broker), 0)

@@ -27,6 +27,7 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.questions.failures import Smallest
 from momlint.analysers.routed.questions.question import QueryUndecided, Refuted, RoutingQuery
 from momlint.analysers.routed.requests import SmallestCutRequest
+from momlint.analysers.unprotected import with_uplink_advice
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, counted, phrase
@@ -127,7 +128,7 @@ def disconnecting_combinations(context: CheckContext, promise: Tolerate) -> list
     overlay = context.overlay
     all_pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
     reported = _cut_by_single_failures(context, promise)
-    remaining = ~reported & pairs_of_unreported_topics(context, all_pairs, reported)
+    remaining = cutting.protected & ~reported & pairs_of_unreported_topics(context, all_pairs, reported)
     combinations: list[tuple[int, ...]] = []
     cut = np.zeros(len(all_pairs), np.bool_)
     subject = phrase("whether-tolerates", failures=describe_tolerance(promise))
@@ -205,7 +206,7 @@ def _disconnection_finding(
         _place(context),
         phrase("promise-broken", how=condition, source=witness.source, destination=witness.destination),
         label=label,
-        help="add a redundant path, or lower `tolerate`",
+        help=with_uplink_advice("add a redundant path, or lower `tolerate`", cutting.isolated_ends(failed, witness)),
         data={"promised": describe_tolerance(tolerate), "elements": witness.cut},
         # A combined failure does not supersede findings about its individual elements.
         about=[frozenset({("element", failed[0])})] if len(failed) == 1 else (),
@@ -349,9 +350,9 @@ def _lost_under_tolerated_failures(context: CheckContext, tolerate: Tolerate) ->
     starts = np.searchsorted(colour, np.arange(static.colours + 1))
     has_path = np.ones(colour.size, dtype=np.bool_)
     for index, failure in enumerate(asked):
-        if len(failure) > 1 or failure[0] in cutting.cutting:
-            # These pairs have no remaining path and are reported as disconnected instead.
-            cut = np.flatnonzero(cutting.pairs(failure))
+        if len(failure) > 1 or failure[0] in cutting.cutting or tolerate.unprotected:
+            # These pairs have no remaining path, so they are exempt or are reported as disconnected.
+            cut = np.flatnonzero(cutting.lacking_path(failure) if tolerate.unprotected else cutting.pairs(failure))
             cut_cells = overlay.keys.cell(overlay.pair_dest[cut], overlay.pair_source[cut])
             part = slice(starts[index + 1], starts[index + 2])
             has_path[part] = ~np.isin(cell[part], cut_cells)

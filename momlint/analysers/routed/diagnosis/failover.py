@@ -13,6 +13,7 @@ from momlint.analysers.routed.overlay.following import measure
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.analysers.routed.overlay.unprotected import cut_off
 from momlint.analysers.routed.questions.question import RoutingQuery
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -38,7 +39,18 @@ def undelivered_after_failover(context: EngineResults) -> NDArray[np.int64]:
     lost = np.isin(keys.pack(colours, dests, sources), _not_arriving(context, colours, keys.pair(sources, dests)))
     if (measure(overlay, colours[lost], sources[lost], dests[lost]) != NEVER).any():
         raise ReplayError("a message that is lost after failover arrives when it is replayed")
-    return moved[:, lost]
+    return _without_exempt(context, moved[:, lost]) if context.topology.unprotected else moved[:, lost]
+
+
+def _without_exempt(context: EngineResults, lost: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Remove the lost pairs that ``failures.unprotected`` exempts."""
+    colours, home_sources, home_dests, _, _ = lost
+    routes = context.overlay.keys.pair(home_sources, home_dests)
+    is_exempt = np.zeros(len(routes), np.bool_)
+    for colour in distinct(colours).tolist():
+        in_colour = colours == colour
+        is_exempt[in_colour] = cut_off(context.topology, context.overlay, colour, routes[in_colour])
+    return lost[:, ~is_exempt]
 
 
 def _not_arriving(context: EngineResults, colours: NDArray[np.int64], pairs: NDArray[np.int64]) -> NDArray[np.int64]:

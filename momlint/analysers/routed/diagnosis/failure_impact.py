@@ -2,12 +2,13 @@
 
 MOM501, MOM502 and the ``survives`` policy use this as ``context.cutting``. An *element* is a link, broker or
 shared-risk group (see `Elements`), and a failure is a sequence of elements. A bool[P] mask has one value for each
-required pair.
+required pair. Only `FailureImpact.lacking_path` includes the pairs that have an end in ``failures.unprotected``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_alone, cut_pairs
+from momlint.analysers.routed.overlay.unprotected import pairs_at
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined, phrase
@@ -47,8 +49,11 @@ class FailureImpact:
     @cached_property
     def survey(self) -> Survey:
         """Return the single points of failure; empty if the query is undecided."""
-        asked = range(len(self.elements))
-        return self.context.ask.survey(self.context.overlay, self.elements, asked, phrase("which-failures-disconnect"))
+        overlay, asked = self.context.overlay, range(len(self.elements))
+        if not self.protected.all():
+            sources, dests = overlay.pair_source[self.protected], overlay.pair_dest[self.protected]
+            overlay = replace(overlay, pair_source=sources, pair_dest=dests)
+        return self.context.ask.survey(overlay, self.elements, asked, phrase("which-failures-disconnect"))
 
     @cached_property
     def cutting(self) -> dict[int, Cut]:
@@ -105,16 +110,39 @@ class FailureImpact:
         """Return a mask (bool[P]) of the required broker pairs that are connected in normal operation."""
         return connected_pairs(self.context.overlay)
 
+    @cached_property
+    def protected(self) -> NDArray[np.bool_]:
+        """Return a mask (bool[P]) of the required broker pairs that have no unprotected end."""
+        return ~pairs_at(self.context.overlay, self.context.topology.unprotected)
+
+    def lacking_path(self, failed: Sequence[int]) -> NDArray[np.bool_]:
+        """Mark the required broker pairs that a failure disconnects, including the exempt ones (bool[P])."""
+        return cut_pairs(self.context.overlay, self.elements, failed, self.connected)
+
+    def isolated_ends(self, failed: Sequence[int], witness: Witness) -> list[str]:
+        """Name the ends of a disconnected pair that a failure leaves without a link in the needed direction."""
+        links, brokers = self.elements.kills(failed)
+        isolated = []
+        for name, arcs in ((witness.source, self._graph.out), (witness.destination, self._graph.into)):
+            if name and all(link in links or other in brokers for other, link in arcs[self._numbers[name]]):
+                isolated.append(name)
+        return isolated
+
+    @cached_property
+    def _numbers(self) -> dict[str, int]:
+        return {self.context.name(broker): broker for broker in range(self.context.overlay.n)}
+
     def pairs(self, failed: Sequence[int]) -> NDArray[np.bool_]:
         """Mark the required broker pairs that a failure disconnects (bool[P]), without using the engines."""
         if len(failed) != 1 or failed[0] not in self.cutting:
-            return cut_pairs(self.context.overlay, self.elements, failed, self.connected)
+            return self.lacking_path(failed) & self.protected
         if failed[0] not in self._alone:
             # Checks request elements in ascending order, and a batch costs little more than one search, so prefetch.
             overlay = self.context.overlay
             size = max(_TOGETHER, _CACHED_PAIRS // len(overlay.pair_source))
             batch = [element for element in self.cutting if element >= failed[0]][:size]
-            self._alone = dict(zip(batch, cut_alone(overlay, self.elements, batch, self.connected), strict=True))
+            cuts = cut_alone(overlay, self.elements, batch, self.connected & self.protected)
+            self._alone = dict(zip(batch, cuts, strict=True))
         return self._alone[failed[0]]
 
     def beyond_members(self, group: int, members_count: Iterable[int]) -> NDArray[np.bool_]:

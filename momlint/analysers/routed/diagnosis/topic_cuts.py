@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.ragged import among, distinct
 from momlint.analysers.routed.query_runner import MORE_TIME, UndecidedScope
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.base.phrasing import listed, phrase
@@ -42,8 +42,11 @@ class TopicCuts:
         # Topics with the same pairs share a search.
         searches: dict[tuple[int, ...], list[int]] = {}
         for topic in np.setdiff1d(needs.topic, needs.topics_of(reported)).tolist():
-            positions = np.searchsorted(asked, distinct(needs.pair[starts[topic] : starts[topic + 1]]))
-            searches.setdefault(tuple(positions.tolist()), []).append(topic)
+            needed = distinct(needs.pair[starts[topic] : starts[topic + 1]])
+            # The request lacks the pairs that have an unprotected end.
+            positions = np.searchsorted(asked, needed[among(needed, asked)])
+            if positions.size:
+                searches.setdefault(tuple(positions.tolist()), []).append(topic)
         answers: list[CutAnswer] = [whole] * len(searches)
         if len(searches) > 1:
             answers = context.ask.smallest_by_topic(request, [np.array(pairs, np.int64) for pairs in searches], whole)

@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, TypeAlias
 
 from momlint.analysers.routed.budgets.model import BudgetModel, Server
+from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.smt.budgets import RouteScript, check_stubs
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
 from momlint.analysers.solving.choose import open_session
@@ -48,6 +49,7 @@ class SeparationScript:
         for arc in model.arcs:
             sends = f"reached_{arc.tail}" if topology.brokers[arc.tail].transit else f"from_{arc.tail}"
             self.arcs.append((sends, scenarios.arc_down(arc), arc.head))
+        self._untolerated = _untolerated_colours(topology) if topology.unprotected else []
         self.faults = [self._separated(model, demand) for demand in demands]
         for brokers in standbys:
             self.faults.append(all_of([scenarios.any_down(brokers=[broker]) for broker in brokers]))
@@ -62,11 +64,31 @@ class SeparationScript:
             misses[server] = all_of([self.scenarios.serves(server), f"(not reached_{server.broker})"])
         moved = [term for server, term in (*starts.items(), *misses.items()) if server.after]
         needs_path = any_of(["(not failure)", *self.scenarios.cases, *moved])
-        return all_of([any_of(starts.values()), any_of(misses.values()), needs_path])
+        is_separated = all_of([any_of(starts.values()), any_of(misses.values()), needs_path])
+        unprotected = model.topology.unprotected
+        if not unprotected:
+            return is_separated
+        has_protected_ends = all_of([_any_protected(starts, unprotected), _any_protected(misses, unprotected)])
+        return all_of([is_separated, any_of([has_protected_ends, "(not failure)", *self._untolerated])])
 
     def text(self) -> str:
         """Render the script."""
         return template("separations.smt2.j2").render(s=self)
+
+
+def _any_protected(terms: Mapping[Server, str], unprotected: frozenset[int]) -> str:
+    """Return the disjunction of the terms of the ends whose home broker or serving broker is protected."""
+    return any_of([term for server, term in terms.items() if not unprotected >= {server.home, server.broker}])
+
+
+def _untolerated_colours(topology: Topology) -> list[str]:
+    """Return the selectors of the colours that ``tolerate`` does not cover."""
+    assert topology.tolerate is not None
+    elements, selectors = Elements.of(topology), []
+    for index, colour in enumerate(topology.colours):
+        if not elements.promises(topology.tolerate, colour.failed_links, colour.failed_brokers):
+            selectors.append(f"colour_{index}")
+    return selectors
 
 
 class LossScript(RouteScript):
@@ -76,8 +98,8 @@ class LossScript(RouteScript):
         publishers = {server: model.servers_of(sorted(homes), "publishers") for server, homes in senders.items()}
         super().__init__(model, dest, [server for servers in publishers.values() for server in servers], list(senders))
         self.subject = f"a lost message for broker index {dest}"
-        #: Whether a colour may exempt a route that has no path. `SeparationScript` decides all such routes.
-        self.may_exempt = model.topology.colours_declared
+        #: Whether a failure may exempt a route that has no path. `SeparationScript` decides all such routes.
+        self.may_exempt = model.topology.colours_declared or bool(model.topology.unprotected)
         serves = self.scenarios.serves
         losses = []
         for subscriber, servers in publishers.items():

@@ -16,6 +16,7 @@ from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes
 from momlint.analysers.routed.overlay.build import build, build_overlay
 from momlint.analysers.routed.overlay.following import MessagePath, entry, walk
 from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.unprotected import cut_off
 from momlint.base.search import reachable
 
 if TYPE_CHECKING:
@@ -99,6 +100,11 @@ class WhyQuery:
         topology = replace(topology, colours=(), colours_declared=False)
         overlay = build(topology, beyond=[(failed_links, failed_brokers)])[0]
         return replace(self, topology=topology, overlay=overlay, colour=1)
+
+    def is_cut_off(self, homes: tuple[int, int]) -> bool:
+        """Return whether ``failures.unprotected`` exempts the route between the `homes` of the two ends."""
+        route = np.array([self.overlay.keys.pair(*homes)], np.int64)
+        return bool(cut_off(self.topology, self.overlay, self.colour, route)[0])
 
     def outcome(self, homes: tuple[int, int]) -> RouteOutcome:
         """Return whether the route between the `homes` of the two ends holds, as ``check`` decides it."""

@@ -296,6 +296,7 @@ class _Selection(NamedTuple):
         values["brokers",] = brokers or None
         if checked.model.failures is not None:
             values |= self._tolerated(checked.model.failures, kept)
+            values |= self._unprotected(checked.model.failures, kept)
         if not self.has_requirements:
             values |= {("failures",): None, ("groups",): None, ("routing",): None}
         # Build the new model. A path of two keys lies in `failures`.
@@ -326,6 +327,14 @@ class _Selection(NamedTuple):
             own = [name for name in items_of(end) if name not in self.owners or self._has(self.owners[name])]
             ends.append(SelectorList(own) if own else end)
         return LinksBetween(ends)
+
+    def _unprotected(self, failures: FailuresEntry, kept: dict[Path, list[int]]) -> dict[Path, Any]:
+        """Return ``unprotected`` without the brokers of other topologies."""
+        path, names = ("failures", "unprotected"), failures.unprotected
+        if not names:
+            return {}
+        keys = [position for position, name in enumerate(names) if self._has(self.owners.get(name, ()))]
+        return {path: _only(names, keys, path, kept)}
 
     def _tolerated(self, failures: FailuresEntry, kept: dict[Path, list[int]]) -> dict[Path, Any]:
         """Return ``tolerate`` without the brokers and sites of other topologies, if it selects any."""

@@ -37,7 +37,13 @@ def resolve_tolerate(
         if any(entry.sites for _, entry in model.failures.tolerated_cases()):
             sites = _sites_of(brokers.declared)
         requirement = _requirement(context, brokers, model.failures, place, range(groups, groups + len(sites)))
-    return _with_domains(context, requirement), sites
+    requirement = _with_domains(context, requirement)
+    has_unprotected = any(model.failures and model.failures.unprotected for _, model in context.models)
+    if has_unprotected or "failures.unprotected" in context.incomplete:
+        from momlint.model.topology.resolution.unprotected import with_unprotected
+
+        requirement = with_unprotected(context, brokers, requirement)
+    return requirement, sites
 
 
 def _sites_of(brokers: Sequence[Broker]) -> list[Group]:

@@ -159,6 +159,11 @@ class FailuresEntry(Model):
         "restarts, machines, zones and drains, or none, single-link ({links: 1}) or single-broker ({brokers: 1}). "
         "With a list of these, each item must hold by itself.",
     )
+    unprotected: Annotated[list[Selector], Takes("a list of broker ids")] | None = Field(
+        None,
+        description="Selects the brokers that a tolerated failure may cut off, such as sites with one uplink. "
+        "Their routes and budgets still count whenever a path is left.",
+    )
     domains: Annotated[DomainsEntry | None, Takes("a mapping with machines, zones")] = Field(
         None, description="The numbers of machines and zones over which Kubernetes can spread the members of a cluster."
     )

@@ -65,6 +65,7 @@ def _references(model: TopologyFile) -> Iterator[str]:
     for key, entry in ((model.failures and model.failures.takeover) or {}).items():
         yield from (key, *target_names(entry, *ROLES))
     if model.failures is not None:
+        yield from model.failures.unprotected or ()
         for _, case in model.failures.tolerated_cases():
             yield from target_names(case.among or [])
 

@@ -1,4 +1,4 @@
-"""Expands the selectors in ``failures.takeover`` and ``failures.tolerate``, and the failover targets of links.
+"""Expands the selectors in ``takeover``, ``tolerate`` and ``unprotected``, and the failover targets of links.
 
 ``{"hub-{r}-*": ["hub-{r}-*"]}`` gives each hub the other hubs of its region. An exact key wins over a pattern.
 """
@@ -72,6 +72,24 @@ def expand_among(expansion: Expansion) -> None:
     if any(case.among is not None for case in cases):
         tolerate = cases if isinstance(failures.tolerate, list) else cases[0]
         expansion.model.failures = changed(failures, tolerate=tolerate)
+
+
+def expand_unprotected(expansion: Expansion) -> None:
+    """Replace the selectors in ``unprotected`` with their brokers. Several items may select one broker."""
+    failures, path = expansion.model.failures, ("failures", "unprotected")
+    if failures is None or not failures.unprotected:
+        return
+    names: list[str] = []
+    positions: list[int] = []
+    for index, selector, place in _items(expansion, failures.unprotected, path):
+        selected = expansion.select(selector, {}, place)
+        if selected is None or not expansion.fits(len(selected), place):
+            expansion.checked.incomplete.add("failures.unprotected")
+            continue
+        names += selected
+        positions += [index] * len(selected)
+    expansion.set_positions(path, positions, path)
+    failures.unprotected = names
 
 
 def report_two_patterns(expansion: Expansion, broker: str, first: str, place: Place) -> None:

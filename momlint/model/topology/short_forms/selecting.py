@@ -10,7 +10,7 @@ from momlint.model.topology.selectors import Attributes, BrokerIndex
 from momlint.model.topology.short_forms.broker_lists import first_free_link
 from momlint.model.topology.short_forms.exceptions import report_idle_exceptions
 from momlint.model.topology.short_forms.expansion import Expansion
-from momlint.model.topology.short_forms.failover_selectors import expand_among, expand_takeover
+from momlint.model.topology.short_forms.failover_selectors import expand_among, expand_takeover, expand_unprotected
 from momlint.model.topology.short_forms.fleets import FleetExpander
 from momlint.model.topology.short_forms.link_overrides import apply_overrides
 from momlint.model.topology.short_forms.link_selectors import expand_links
@@ -70,6 +70,7 @@ def expand_selectors(
         expand_failure_lists(expansion, other_names)
         expand_takeover(expansion, exact_keys, takeover_patterns)
         expand_among(expansion)
+        expand_unprotected(expansion)
         report_idle_exceptions(expansion, checked, scopes)
         expanded.append(expansion.checked)
         expansions.append(expansion)

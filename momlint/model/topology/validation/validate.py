@@ -49,6 +49,7 @@ SECTIONS = (
     "failures.colours",
     "failures.recovery",
     "failures.takeover",
+    "failures.unprotected",
     "specs",
     "pubsub",
     "pubsub.properties",

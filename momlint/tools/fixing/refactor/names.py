@@ -55,6 +55,7 @@ _SELECTOR_ROUTES: tuple[Route, ...] = (
     ("topics", "*", "never", "*"),
     ("topics", "*", "never_others", "*"),
     ("topics", "*", "except", "*"),
+    ("failures", "unprotected", "-"),
     *(("failures", "tolerate", *case, "among", *item) for case, item in product([(), ("-",)], repeat=2)),
     *(("failures", "takeover", "*", *role, *item) for role, item in product(_TAKEOVER_ROLES, [(), ("-",)])),
 )

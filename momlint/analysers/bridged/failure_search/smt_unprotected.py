@@ -1,0 +1,97 @@
+"""Encodes ``failures.unprotected``: a route with an unprotected end counts only while a chain of links joins its ends.
+
+The solver chooses that chain itself, over the union of all failures (see `smt_failures`).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from momlint.analysers.bridged.failure_search.smt_clients import PlacedEnds
+from momlint.analysers.bridged.failure_search.smt_failures import NEVER, Condition, FailureModel, negated
+from momlint.analysers.bridged.model.form import Arc
+
+
+class Protection(NamedTuple):
+    """The conditions under which brokers serve the `publishers` and the `subscribers` of protected brokers.
+
+    `subscribers` has one item for each target of a goal, with its broker.
+    """
+
+    publishers: Mapping[int, Condition]
+    subscribers: Sequence[tuple[int, Condition]]
+
+
+def protection_of(placed: PlacedEnds, protected: PlacedEnds, model: FailureModel) -> Protection:
+    """Describe the `placed` ends of a requirement. `protected` has those whose home broker is protected."""
+    reasons: dict[int, list[Condition]] = defaultdict(list)
+    for subscriber, is_there in zip(protected.requirement.subscribers, protected.subscribers, strict=True):
+        reasons[subscriber.broker].append(is_there)
+    brokers = [subscriber.broker for subscriber in placed.requirement.subscribers]
+    return Protection(protected.publishers, [(broker, model.conditions.some(reasons[broker])) for broker in brokers])
+
+
+class LinkChain:
+    """At most one chain of working links. `starts` and `ends` have the variable that puts each end at a broker.
+
+    The chain enters and leaves a broker at most once, so a separate cycle cannot support it.
+    """
+
+    def __init__(self, model: FailureModel) -> None:
+        self._conditions = conditions = model.conditions
+        self.starts = [conditions.variable() for _ in model.union.outs]
+        self.ends = [conditions.variable() for _ in model.union.outs]
+        entering, leaving = [[start] for start in self.starts], [[end] for end in self.ends]
+        for number, arc in enumerate(model.union.arcs):
+            is_used = conditions.variable()
+            conditions.clauses.append((negated(is_used), model.in_use(number)))
+            leaving[arc.tail].append(is_used)
+            entering[arc.head].append(is_used)
+        self._at_most_one(self.starts)
+        self._at_most_one(self.ends)
+        for inward, outward in zip(entering, leaving, strict=True):
+            enters, leaves = self._at_most_one(inward), self._at_most_one(outward)
+            conditions.clauses += [(negated(enters), leaves), (negated(leaves), enters)]
+
+    def _at_most_one(self, variables: Iterable[Condition]) -> Condition:
+        """Allow at most one of some variables to be true, and return the condition that one is."""
+        clauses, earlier = self._conditions.clauses, NEVER
+        for variable in variables:
+            so_far = self._conditions.variable()
+            clauses += [(negated(earlier), negated(variable)), (negated(so_far), earlier, variable)]
+            clauses += [(negated(earlier), so_far), (negated(variable), so_far)]
+            earlier = so_far
+        return earlier
+
+
+class Surroundings:
+    """Describes the links around an outline. A chain may use them, although the topics of the outline do not."""
+
+    def __init__(self, model: FailureModel, leaves: set[int]) -> None:
+        self._model = model
+        self._leaves = leaves
+        self._arcs_of: dict[int | str, list[Arc]] = defaultdict(list)
+        for arc in model.relay.arcs:
+            for part in (arc.tail, arc.head, arc.connection):
+                self._arcs_of[part].append(arc)
+
+    def of(self, parts: Sequence[int | str]) -> Hashable:
+        """Return a value that is equal for the parts of two outlines only if the same numbered routes are exempt."""
+        topology = self._model.relay.topology
+        if topology.unprotected.isdisjoint(parts):
+            return None
+        # A negative number stands for a part, and cannot equal the number of another broker.
+        labels = {part: -position for position, part in enumerate(parts, 1)}
+        rows: list[Hashable] = []
+        for part in parts:
+            if isinstance(part, int) and part not in self._leaves:
+                rows.append(part)
+                continue
+            rows.append((part in topology.unprotected,))
+            for arc in self._arcs_of[part]:
+                ends = labels.get(arc.tail, arc.tail), labels.get(arc.head, arc.head)
+                connection = labels.get(arc.connection) or self._model.exposure(arc.connection)
+                rows.append((ends, connection, topology.links[arc.link].alternatives))
+        return tuple(rows)

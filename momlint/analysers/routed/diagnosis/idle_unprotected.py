@@ -1,0 +1,54 @@
+"""MOM205: report the items of ``failures.unprotected`` that exempt no route."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.graph.cutsets import smallest
+from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
+from momlint.analysers.routed.overlay.unprotected import cut_off, pairs_at
+from momlint.analysers.routed.questions.failures import Tolerated
+from momlint.analysers.unprotected import idle_entry
+from momlint.findings import Draft
+
+#: The searches for all items together visit at most this many brokers and arcs.
+_MAX_WORK = 3_000_000
+
+
+def idle_entries(context: CheckContext) -> Iterator[Draft]:
+    """Yield a finding for each such item. An item whose search is too large gets none."""
+    topology, overlay, cutting = context.topology, context.overlay, context.cutting
+    tolerate = topology.tolerate
+    if tolerate is None or topology.incomplete or context.ask.undecided:
+        return
+    used = _cut_off_after_failover(context)
+    most_work = _MAX_WORK // len(tolerate.unprotected_entries)
+    for place, brokers in tolerate.unprotected_entries.items():
+        pairs = pairs_at(overlay, brokers)
+        # MOM301 reports a route that has no path in normal operation.
+        if not used.isdisjoint(brokers) or not cutting.connected[pairs].all():
+            continue
+        asked = replace(overlay, pair_source=overlay.pair_source[pairs], pair_dest=overlay.pair_dest[pairs])
+        if isinstance(smallest(asked, cutting.elements, tolerate, most_work=most_work), Tolerated):
+            yield idle_entry(topology, place, brokers)
+
+
+def _cut_off_after_failover(context: CheckContext) -> set[int]:
+    """Return the home brokers and the serving brokers of the moved routes that the key exempts."""
+    topology, overlay = context.topology, context.overlay
+    brokers: set[int] = set()
+    if not topology.takeover:
+        return brokers
+    sources, dests = context.failover_pairs
+    colours, pairs = failed_ends(overlay, sources, dests)
+    for colour in np.unique(colours).tolist():
+        moved = pairs[colours == colour]
+        exempt = moved[cut_off(topology, overlay, colour, overlay.keys.pair(sources[moved], dests[moved]))]
+        homes = sources[exempt], dests[exempt]
+        servers = placed_ends(overlay, np.full(len(exempt), colour), *homes, topology.takeover)
+        brokers.update(np.concatenate((*homes, *servers)).tolist())
+    return brokers

@@ -1,0 +1,50 @@
+"""Resolves ``failures.unprotected``, the brokers that a tolerated failure may cut off."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Place
+from momlint.model.topology.empty_requirements import empty_requirement
+from momlint.model.topology.resolution.brokers import BrokerResolver
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolved import Tolerate
+
+_PATH = ("failures", "unprotected")
+
+
+def with_unprotected(context: ResolutionContext, brokers: BrokerResolver, tolerate: Tolerate | None) -> Tolerate | None:
+    """Add the unprotected brokers of all documents to a requirement.
+
+    An unreadable item drops the requirement, which would otherwise report each cut that the item accepts.
+    """
+    entries = _entries(context, brokers)
+    if "failures.unprotected" in context.incomplete and "failures.tolerate" not in context.incomplete:
+        context.incomplete.add("failures.tolerate")
+        return None
+    if tolerate is not None and (tolerate.has_failures or tolerate.domain_counts):
+        names = {brokers.declared[broker].id for selected in entries.values() for broker in selected}
+        unprotected = frozenset(node for name in names for node in brokers.failing_with(name))
+        return replace(tolerate, unprotected=unprotected, unprotected_entries=entries)
+    if entries and context.incomplete.isdisjoint(("failures", "failures.tolerate")):
+        place = Place(next(iter(entries)).document, _PATH, "key")
+        help_ = "add `tolerate`, or remove `unprotected`; to accept the cut of a scenario, ignore its MOM506"
+        context.drafts.append(empty_requirement(place, "unprotected", phrase("no-tolerated-failure"), help_))
+    return tolerate
+
+
+def _entries(context: ResolutionContext, brokers: BrokerResolver) -> dict[Place, list[int]]:
+    """Return the brokers of each written item."""
+    entries: dict[Place, list[int]] = {}
+    for document, model in context.models:
+        if model.failures is None:
+            continue
+        for position, name in enumerate(model.failures.unprotected or ()):
+            path = (*_PATH, context.source_index(document, _PATH, position))
+            broker = brokers.look_up(name, document, path)
+            if broker is None:
+                context.incomplete.add("failures.unprotected")
+            else:
+                entries.setdefault(Place(document, path), []).append(broker)
+    return entries

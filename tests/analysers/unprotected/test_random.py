@@ -1,0 +1,41 @@
+"""Both engines agree with a walker on small topologies that have unprotected brokers."""
+
+import json
+import random
+
+import pytest
+
+import momlint
+from tests.analysers.unprotected import walker
+from tests.support.budget import examples
+
+pytestmark = pytest.mark.slow
+ENGINES = "auto", "smt", "graph"
+
+
+def checked(topology, engine):
+    report = momlint.check_text(json.dumps(topology), engine=engine)
+    assert not [finding.message for finding in report.findings if finding.code in ("MOM901", "MOM902")]
+    return report
+
+
+def failing(report):
+    return {entry.topic for entry in report.verdict.requirements if entry.state == "fails"}
+
+
+@pytest.mark.parametrize("seed", range(examples(500)))
+def test_routed(seed):
+    topology, over_budget = walker.random_routed(random.Random(seed))
+    report, expected = checked(topology, ENGINES[seed % 3]), walker.routed_losses(topology) | over_budget
+    assert failing(report) <= expected
+    # A loss or an overrun that depends on a tie only puts its topic in doubt.
+    ties = [finding for finding in report.findings if finding.code in ("MOM307", "MOM604")]
+    doubted = {topic for finding in ties for topic in finding.affected.topics}
+    doubted |= {entry.topic for entry in report.verdict.requirements if "tie" in entry.reason}
+    assert failing(report) | doubted == expected
+
+
+@pytest.mark.parametrize("seed", range(examples(500)))
+def test_bridged(seed):
+    topology = walker.random_bridged(random.Random(seed))
+    assert failing(checked(topology, ENGINES[seed % 3])) == walker.bridged_violations(topology)
