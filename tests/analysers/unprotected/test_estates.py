@@ -2,6 +2,7 @@
 
 import pytest
 
+from momlint.analysers.bridged.failure_search import suspects
 from momlint.analysers.bridged.fault_tolerance import survival
 from tests.analysers.unprotected import walker
 from tests.analysers.unprotected.test_random import checked, failing
@@ -36,12 +37,13 @@ def bridged_estate(count, fault):
     return topology
 
 
-@pytest.mark.parametrize("engine", ["smt", "graph"])
+@pytest.mark.parametrize("engine", ["auto", "graph"])
 @pytest.mark.parametrize("fault", [None, "protected", "backup without the topics"])
 @pytest.mark.parametrize("count", [12, pytest.param(150, marks=pytest.mark.exhaustive)])
 def test_bridged(monkeypatch, count, fault, engine):
     if count == 12:
         monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+    monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
     topology = bridged_estate(count, fault)
     report = checked(topology, engine)
     assert failing(report) == walker.bridged_violations(topology) == ({"sales/shop9/#", "stock/#"} if fault else set())

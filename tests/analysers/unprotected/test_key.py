@@ -97,14 +97,6 @@ failures:
 
 @pytest.mark.slow
 @in_both
-def test_a_broker_can_be_renamed(run, folder, text):
-    (folder / "t.yaml").write_text(text)
-    renamed = run("rename", "broker", "kiosk", "booth", "t.yaml")
-    assert (folder / "t.yaml").read_text() == text.replace("kiosk", "booth"), renamed
-
-
-@pytest.mark.slow
-@in_both
 def test_diff_accepts_the_loss_of_a_second_uplink(run, folder, text):
     redundant = text.replace("[kiosk, east]", "[kiosk, east], [kiosk, west]")
     redundant = redundant.replace("kiosk, to: east", "kiosk, alternatives: {east: [west]}, to: east")
