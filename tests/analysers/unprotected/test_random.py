@@ -7,7 +7,6 @@ import pytest
 
 import momlint
 from tests.analysers.unprotected import walker
-from tests.support.budget import examples
 
 pytestmark = pytest.mark.slow
 ENGINES = "auto", "smt", "graph"
@@ -23,7 +22,8 @@ def failing(report):
     return {entry.topic for entry in report.verdict.requirements if entry.state == "fails"}
 
 
-@pytest.mark.parametrize("seed", range(examples(500)))
+@pytest.mark.exhaustive(20)
+@pytest.mark.parametrize("seed", range(500))
 def test_routed(seed):
     topology, over_budget = walker.random_routed(random.Random(seed))
     report, expected = checked(topology, ENGINES[seed % 3]), walker.routed_losses(topology) | over_budget
@@ -35,7 +35,8 @@ def test_routed(seed):
     assert failing(report) | doubted == expected
 
 
-@pytest.mark.parametrize("seed", range(examples(500)))
+@pytest.mark.exhaustive(20)
+@pytest.mark.parametrize("seed", range(500))
 def test_bridged(seed):
     topology = walker.random_bridged(random.Random(seed))
     assert failing(checked(topology, ENGINES[seed % 3])) == walker.bridged_violations(topology)
