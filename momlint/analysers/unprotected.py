@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place
-from momlint.model.topology.empty_requirements import empty_requirement
 from momlint.model.topology.resolved import Topology
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 
 
 def idle_entry(topology: Topology, place: Place, brokers: Iterable[int]) -> Draft:

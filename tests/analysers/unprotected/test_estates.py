@@ -5,7 +5,7 @@ import pytest
 from momlint.analysers.bridged.failure_search import suspects
 from momlint.analysers.bridged.fault_tolerance import survival
 from tests.analysers.unprotected import walker
-from tests.analysers.unprotected.test_random import checked, failing
+from tests.analysers.unprotected.checking import checked, failing
 
 pytestmark = pytest.mark.slow
 

@@ -1,25 +1,14 @@
 """Both engines agree with a walker on small topologies that have unprotected brokers."""
 
-import json
 import random
 
 import pytest
 
-import momlint
 from tests.analysers.unprotected import walker
+from tests.analysers.unprotected.checking import checked, failing
 
 pytestmark = pytest.mark.slow
 ENGINES = "auto", "smt", "graph"
-
-
-def checked(topology, engine):
-    report = momlint.check_text(json.dumps(topology), engine=engine)
-    assert not [finding.message for finding in report.findings if finding.code in ("MOM901", "MOM902")]
-    return report
-
-
-def failing(report):
-    return {entry.topic for entry in report.verdict.requirements if entry.state == "fails"}
 
 
 @pytest.mark.exhaustive(20)

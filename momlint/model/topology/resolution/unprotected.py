@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
-from momlint.model.topology.empty_requirements import empty_requirement
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 
 _PATH = ("failures", "unprotected")
 
