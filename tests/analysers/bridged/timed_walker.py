@@ -138,6 +138,8 @@ def random_estate(rng: random.Random) -> Estate:
     for selected in ([time for has_failure, time in times if not has_failure], [time for _, time in times]):
         budgets.append(max(0.05, float(max(selected, default=1) - rng.choice([0, 0, exact(0.05)]))))
     entry["max_latency_ms"] = rng.choice([budgets[1], {"normal": min(budgets), "failure": budgets[1]}])
+    if "tolerate" in failures and rng.random() < 0.6:
+        failures["unprotected"] = rng.sample(brokers, 2)  # Their budgets still count whenever a message arrives.
     return estate
 
 
