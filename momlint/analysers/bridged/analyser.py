@@ -149,7 +149,7 @@ class _BridgedAnalysis:
         if self.topology.unprotected:
             from momlint.analysers.bridged.fault_tolerance.unprotected import idle_entries
 
-            yield from self.selected(idle_entries(outcomes.relay))
+            yield from self.selected(list(idle_entries(outcomes.relay)))
         yield from self.selected(self._stores(outcomes))
         yield from self.selected(self._mistyped(outcomes.relay))
         if self.topology.specs:

@@ -92,7 +92,8 @@ routing: {protocol: relay, guard: {once: true}}
 links: [{id: one, between: [a, b], connection: one}, {id: two, between: [a, b], connection: two}]
 """
     (help_,) = helps(lint_bytes(text.encode(), "t.yaml", Options()), "MOM801")
-    assert help_.startswith("no safe fix was found")
+    # Each link loops by itself, so no cut helps.
+    assert help_.endswith("or set `guard: {split_horizon: connection}`")
 
 
 def write_parallel_bridges(folder: Path, bridges: dict[str, str]) -> list[str]:

@@ -205,6 +205,7 @@ CASES = {
     "failures.tolerate.machines": TOPIC + ", failures: {tolerate: {<<machines: 1>>}}",
     "failures.tolerate.zones": TOPIC + ", failures: {tolerate: {<<zones: 1>>}}",
     "failures.tolerate.drains": TOPIC + ", failures: {tolerate: {<<drains: 1>>}}",
+    "failures.unprotected": TOPIC + ", failures: {tolerate: single-link, <<unprotected: [a]>>}",
     "failures.domains": TOPIC + ", failures: {<<domains: {zones: 3}>>}",
     "failures.domains.machines": TOPIC + ", failures: {domains: {<<machines: 3>>}}",
     "failures.domains.zones": TOPIC + ", failures: {domains: {<<zones: 3>>}}",

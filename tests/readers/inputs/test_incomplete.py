@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.readers.products.registry import PRODUCTS
 from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
@@ -110,8 +111,8 @@ def test_the_topology_schema_lists_every_product():
     lists = [
         set(json.loads(written)) for written in re.findall(r'"enum": (\[[^]]*"mosquitto"[^]]*\])', json.dumps(schema))
     ]
-    assert lists
-    assert all(kinds - {None} == set(PRODUCTS) for kinds in lists)
+    # `routing.product` has a list of its own.
+    assert {frozenset(kinds - {None}) for kinds in lists} == {frozenset(PRODUCTS), frozenset(FORWARDING)}
 
 
 @pytest.mark.parametrize(

@@ -142,7 +142,9 @@ class Certainty:
         # Each entry says that from some distance on, the arcs of one length to a state lead to some targets.
         due: list[tuple[Time, int, Time, int]] = []
         for state, targets in enumerate(self._goals):
-            for length in sources[state] if targets else ():
+            if not targets:
+                continue
+            for length in sources[state]:
                 heappush(due, (length, state, length, targets))
         turn = 0
         while due:

@@ -49,11 +49,14 @@ def summarise_latencies(relay: Relay) -> LatencySummary:
         return summary
     # The keys of the requirements with a link that lacks a latency, and of those with a link or broker that has one.
     untimed, timed = set(), set()
-    for scenario in chain([normal], colours, tolerated(relay)) if is_small else [normal]:
+    scenarios = chain([normal], colours, tolerated(relay)) if is_small else [normal]
+    for scenario in scenarios:
         for working, key, followed in _budgeted_classes(scenario, requirements):
             if is_small:
                 summary.slowest_ms = max(summary.slowest_ms, _slowest_ms(working, followed, highest_budget))
-            for arc in _delivering_arcs(working, followed) if has_gaps else ():
+            if not has_gaps:
+                continue
+            for arc in _delivering_arcs(working, followed):
                 if lacks_latency(working, arc):
                     untimed.add(key)
                 if states_latency(working, arc) or any(processing_time(working, end) for end in (arc.tail, arc.head)):
