@@ -1,13 +1,25 @@
-"""Words the advice and the finding about ``failures.unprotected``, for the routed and the bridged analyser."""
+"""Words the advice and the findings about ``failures.unprotected``, for the routed and the bridged analyser."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
 from momlint.base.phrasing import listed, phrase
-from momlint.findings import Draft, Place
+from momlint.findings import Draft, Place, Witness
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
+
+
+def separate_entries(topology: Topology) -> dict[Place, Sequence[int]]:
+    """Return the items that no link joins to another item. A hub may be listed only for the routes of its sites."""
+    assert topology.tolerate is not None
+    joining = [link for link in topology.links if {link.tail, link.head} <= topology.unprotected]
+    separate = {}
+    for place, brokers in topology.tolerate.unprotected_entries.items():
+        selected = set(brokers)
+        if all((link.tail in selected) == (link.head in selected) for link in joining):
+            separate[place] = brokers
+    return separate
 
 
 def idle_entry(topology: Topology, place: Place, brokers: Iterable[int]) -> Draft:
@@ -15,6 +27,21 @@ def idle_entry(topology: Topology, place: Place, brokers: Iterable[int]) -> Draf
     why = phrase("never-cut-off", brokers=listed([topology.brokers[broker].id for broker in brokers]))
     help_ = "remove this item, or select the brokers of the publishers and subscribers that may be cut off"
     return empty_requirement(place, "unprotected", why, help_)
+
+
+def core_cut(topology: Topology, place: Place, words: str, failed: Sequence[str], route: tuple[int, int]) -> Draft:
+    """Return MOM510 for the `failed` elements, which `words` describes. The first of them is at `place`."""
+    source, destination = (topology.brokers[end].id for end in route)
+    condition = phrase("if-fails", failed=words) if len(failed) == 1 else phrase("if-fail-together", failed=words)
+    return Draft(
+        "MOM510",
+        place,
+        phrase("cut-beyond-uplink", how=condition, source=source, destination=destination),
+        "add a redundant path, or list the hub under `failures.unprotected` if it may be cut off with its sites",
+        label="`unprotected` would hide this failure",
+        witness=Witness(source=source, destination=destination, cut=tuple(failed)),
+        data={"elements": tuple(failed)},
+    )
 
 
 def with_uplink_advice(help_: str, isolated: Sequence[str]) -> str:

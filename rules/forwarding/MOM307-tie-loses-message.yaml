@@ -2,7 +2,7 @@ code: MOM307
 id: tie-loses-message
 title: An equally short next hop loses a message
 severity: warning
-since: "0.5.0"
+since: "0.6.0"
 yields_to:
   MOM302: [row]
   MOM303: [row]

@@ -147,9 +147,10 @@ class _BridgedAnalysis:
             check = partial(failed_targets, self.topology)
             yield from self.selected(self._questions.findings(phrase("standby-check"), check, ()))
         if self.topology.unprotected:
+            from momlint.analysers.bridged.fault_tolerance.core_cuts import core_cuts
             from momlint.analysers.bridged.fault_tolerance.unprotected import idle_entries
 
-            yield from self.selected(list(idle_entries(outcomes.relay)))
+            yield from self.selected([*idle_entries(outcomes.relay), *core_cuts(outcomes.relay)])
         yield from self.selected(self._stores(outcomes))
         yield from self.selected(self._mistyped(outcomes.relay))
         if self.topology.specs:

@@ -18,7 +18,7 @@ from momlint.analysers.bridged.model.picks import Way
 from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.model.scenarios import Scenario, failover_targets_of, tolerance_of, tolerated
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
-from momlint.analysers.unprotected import idle_entry
+from momlint.analysers.unprotected import idle_entry, separate_entries
 from momlint.findings import Draft
 from momlint.model.topology.takeover import ROLES
 
@@ -66,7 +66,7 @@ def idle_entries(relay: Relay) -> Iterator[Draft]:
     topology, tolerate = relay.topology, relay.topology.tolerate
     if tolerate is None or topology.incomplete:
         return
-    idle = {place: bit_set(topology.with_hosted(brokers)) for place, brokers in tolerate.unprotected_entries.items()}
+    idle = {place: bit_set(topology.with_hosted(brokers)) for place, brokers in separate_entries(topology).items()}
     for ends in _exempt_ends(relay):
         idle = {place: brokers for place, brokers in idle.items() if not brokers & ends}
         if not idle:

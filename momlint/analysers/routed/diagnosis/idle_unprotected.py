@@ -12,7 +12,7 @@ from momlint.analysers.routed.graph.cutsets import smallest
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.unprotected import cut_off, pairs_at
 from momlint.analysers.routed.questions.failures import Tolerated
-from momlint.analysers.unprotected import idle_entry
+from momlint.analysers.unprotected import idle_entry, separate_entries
 from momlint.findings import Draft
 
 #: The searches for all items together visit at most this many brokers and arcs.
@@ -27,7 +27,7 @@ def idle_entries(context: CheckContext) -> Iterator[Draft]:
         return
     used = _cut_off_after_failover(context)
     most_work = _MAX_WORK // len(tolerate.unprotected_entries)
-    for place, brokers in tolerate.unprotected_entries.items():
+    for place, brokers in separate_entries(topology).items():
         pairs = pairs_at(overlay, brokers)
         # MOM301 reports a route that has no path in normal operation.
         if not used.isdisjoint(brokers) or not cutting.connected[pairs].all():
