@@ -174,6 +174,16 @@ def _edge_with(config, *topics, more=""):
 
 #: For each rule that affects delivery and whose own example has no requirement, an input that has one on its path.
 ON_A_REQUIRED_ROUTE = {
+    "MOM308": {
+        "topology.yaml": """\
+momlint: 1
+brokers: {office: , east: , west: , mill: {transit: false}}
+links: [[office, east], [mill, east], [mill, west]]
+routing: {product: zenoh}
+topics:
+  flour: {publishers: [office], subscribers: [mill]}
+"""
+    },
     "MOM101": {"topology.yaml": _ROUTED + "failures: {colours: [}\n"},
     "MOM102": {"topology.yaml": _ROUTED.replace("hub]}\ntopics", "hub], cots: 2}\ntopics")},
     "MOM104": {"topology.yaml": _ROUTED.replace("subscribers: [hub]", "subscribers: [hub, hbu]")},
