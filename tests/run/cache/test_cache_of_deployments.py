@@ -129,7 +129,7 @@ def test_a_malformed_record_is_ignored(steps):
     steps()
     damaged = ["", "[[], ['os:system', 'x']]", '[[], ["os:system", "x"]]', '[[["remove", "x", 1]], 1]', "[[[]], 1]"]
     for entry in steps.cached.entries():
-        folder, key = str(entry.parent), entry.stem
+        folder, key = str(entry.parent), entry.name.partition(".")[0]
         records = store.read_entry(folder, key)
         if "evidence" not in records:
             store.write_entry(folder, key, {own: damaged[at % len(damaged)] for at, own in enumerate(records)})
