@@ -88,7 +88,7 @@ def discover(
             search.add_folder(path)
         else:
             search.add_file(path, inputs_only=estates_only)
-    search.replace_fragments()
+    search.replace_fragments(paths)
     unique: dict[tuple[str, str], str] = {}
     for file in sorted(search.kinds):
         # A symbolic link to a configuration file is another broker if it is in another folder.
@@ -222,11 +222,16 @@ class _Search:
             return False
         return True
 
-    def replace_fragments(self) -> None:
-        """Replace each file that is only a part of a topology with the files that include it."""
+    def replace_fragments(self, named: Sequence[str]) -> None:
+        """Replace each named part of a topology with the files that include it, unless they are inputs already."""
         includers = Includers(self.root, self.most, self.excluded)
-        for file in [file for file, kind in self.kinds.items() if kind == TOPOLOGY]:
+        inputs = dict(self.kinds)
+        for file in map(slashed, named):
+            if inputs.get(file) != TOPOLOGY:
+                continue
             for includer in includers.of(file):
+                if includer in inputs:
+                    continue
                 self.kinds.pop(file, None)
                 if includer not in self.kinds:
                     self.kinds[includer] = TOPOLOGY
