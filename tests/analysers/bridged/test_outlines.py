@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+import re
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
@@ -110,6 +111,12 @@ def test_the_number_of_groups_does_not_grow_with_the_leaves(name: str, groups: i
         assert len(Outlines(relay).groups(requirements_of(relay), Scenario(relay, ()))) <= groups
 
 
+def without_query_counts(path: Path) -> dict[str, str]:
+    """Return the reports of a file. A requirement that another stands for has no query of its own."""
+    reports = rendered(lint_files([str(path)], Options()))
+    return reports | {"json": re.sub(r'"queries": (\d+), "confirmed": \1\b', "", reports["json"])}
+
+
 @pytest.mark.parametrize("has_mistake", [False, True])
 @pytest.mark.parametrize("name", ["weather", "buses", "shops"])
 @pytest.mark.exhaustive(2)
@@ -119,9 +126,9 @@ def test_an_estate_has_the_same_report_without_outlines(
     path = tmp_path / "topology.yaml"
     path.write_text(estate_text(name, 0.15 if name == "weather" else 0.01, has_mistake=has_mistake))
     monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 0)
-    report = rendered(lint_files([str(path)], Options()))
+    report = without_query_counts(path)
     monkeypatch.setattr("momlint.analysers.bridged.propagation.outlines.MAX_ROUTES", 0)
-    assert report == rendered(lint_files([str(path)], Options()))
+    assert report == without_query_counts(path)
 
 
 def test_no_guarded_cycle_is_skipped_for_its_dedicated_limits() -> None:

@@ -42,7 +42,7 @@ class Expected:
     cutting: set[str] = field(default_factory=set)
     #: Whether any colour exempts such a route, even an empty one. That is an error.
     has_cut: bool = False
-    #: The brokers that can fail together with all their takeover targets.
+    #: The brokers with clients that can fail together with all their takeover targets.
     stranded: set[str] = field(default_factory=set)
     #: Whether brokers can fail, but none that has a takeover, or a budget has no route between two brokers.
     has_empty_requirement: bool = False
@@ -87,6 +87,7 @@ def expected_of(deployment: Deployment) -> Expected:
         expected.empty.update(name for name in empty if not _strands_an_end(deployment, name, routes))
     failures = [*colours, *scenarios["tolerate"]]
     expected.stranded.update(*map(_stranded, failures))
+    expected.stranded &= _with_clients(deployment)
     failing = {broker for scenario in failures for broker in deployment.brokers if broker in scenario.failed}
     if deployment.kind == "yaml" and deployment.takeover and (failing or not deployment.colours):
         expected.has_empty_requirement = failing.isdisjoint(deployment.takeover)
@@ -138,6 +139,11 @@ def _has_local_budget(deployment: Deployment, entry: Entry) -> bool:
     ((source, end),) = pairs
     targets = deployment.takeover.get(source)
     return source == end and deployment.publisher_takeover.get(source, targets) == targets
+
+
+def _with_clients(deployment: Deployment) -> set[str]:
+    ends = tuple(broker_of(end) for entry in deployment.entries for end in (*entry.publishers, *entry.subscribers))
+    return set(deployment.named(ends))
 
 
 def _stranded(scenario: Scenario) -> set[str]:
