@@ -131,6 +131,9 @@ def test_fix_removes_the_fewest_links(more: int) -> None:
         fixed, after = fix(text)
         assert not is_right(text, names)
         assert is_right(after, names)
+        if len(links) == len([*combinations(names, 2)]):  # A full mesh keeps its links.
+            assert after == text.replace("}]}", "}], max_hops: 1}")
+            continue
         assert fixed.left == []
         kept = [link for link in links if link in after.splitlines()]
         assert [line for line in text.splitlines() if line not in links] == [
