@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.forwarding import FORWARDING, is_router
 from momlint.model.topology.requirements.client_entries import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolution.idle import QUEUES_AS_TOPICS
@@ -118,9 +119,9 @@ def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bo
     elif _states(context, "protocol"):
         change = "replace `protocol` with `product: mosquitto`, or set `routing: {protocol: relay}` with a `guard`"
     else:
-        change = (
-            "set `routing: {product: mosquitto}` (or nats, rabbitmq), or `routing: {protocol: relay}` with a `guard`"
-        )
+        first, *others = (product for product in FORWARDING if not is_router(product))
+        by_product = f"`routing: {{product: {first}}}` (or {', '.join(others)})"
+        change = f"set {by_product}, or `routing: {{protocol: relay}}` with a `guard`"
     conflicting = [name.partition(" ")[0] for name in _routed_fields(context)]
     return f"or remove {listed(conflicting)} and {change}" if conflicting else f"or {change}"
 
