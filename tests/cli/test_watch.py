@@ -36,6 +36,8 @@ class Watching:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
+            # Background jobs and their children ignore SIGINT by default.
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509 (it takes no lock)
         )
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
