@@ -2,11 +2,13 @@
 
 Start with `solve`. An *arc* is one direction of a link, from its *tail* to its *head*. ``whole`` is a distance in exact
 integer units, ``loc`` is the broker that a path starts from, and a *stub* is a broker that does not forward messages.
+The other brokers form the *core*. No path crosses a stub, so only the core needs a search. The stubs are then attached
+by their own arcs.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -14,14 +16,16 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.costs import FLOAT_EXACT, ExactCosts, exact_costs
 from momlint.analysers.routed.overlay.form import NO_HOP
-from momlint.analysers.routed.overlay.ragged import segment_starts
+from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, segment_starts
 
 #: With this many brokers or more, rustworkx repays its import time. Smaller overlays use numpy.
 _RUSTWORKX_FROM = 96
 #: Bellman-Ford for some destinations beats rustworkx for all pairs if they are at most one in this many brokers.
 _FEW = 8
 #: The maximum number of elements in a temporary array.
-_BLOCK = 1 << 22
+_BLOCK = 1 << 19
+#: From this many columns, it is faster to take the minimum of whole rows.
+_LONG_ROW = 64
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,13 +79,7 @@ def towards(
     transit: NDArray[np.bool_] | None,
     dests: NDArray[np.int64],
 ) -> tuple[NDArray[Any], NDArray[np.int32]]:
-    """Return exact distances and next hops ([D, N] each) towards the distinct `dests`.
-
-    This is faster than `solve` if there are few destinations.
-    """
-    if 2 * dests.size > n or (n >= _RUSTWORKX_FROM and _FEW * dests.size > n):
-        solved = solve(n, arc_tail, arc_head, arc_cost, transit)
-        return solved.whole[dests], solved.next[dests]
+    """Return exact distances and next hops ([D, N] each) towards the distinct `dests`."""
     solved = solve(n, arc_tail, arc_head, arc_cost, transit, dests)
     return solved.whole, solved.next
 
@@ -161,36 +159,89 @@ def _distances(
     stub: NDArray[np.bool_] | None,
     dests: NDArray[np.int64],
 ) -> NDArray[Any]:
-    """Return the distances as [loc, dest]. Large overlays without non-transit brokers use rustworkx."""
-    if stub is None and dests.size == n >= _RUSTWORKX_FROM and costs.infinite < FLOAT_EXACT:
-        return _distances_rustworkx(n, tail, head, costs)
+    """Return the distances as [loc, dest]."""
+    if stub is None:
+        return _core_distances(n, tail, head, costs, dests)
+    core = np.flatnonzero(~stub)
+    in_core = (np.cumsum(~stub) - 1).astype(np.int32)
     whole = np.full((n, dests.size), costs.infinite, costs.whole.dtype)
+
+    # A path leaves the core at a gateway: the destination itself, or the tail of an arc into it.
+    own = np.flatnonzero(~stub[dests])
+    last_column, last_arc = _arcs_into_stubs(n, head, stub, dests)
+    is_downlink = ~stub[tail[last_arc]]
+    column = np.concatenate((own, last_column[is_downlink]))
+    gateway = in_core[np.concatenate((dests[own], tail[last_arc[is_downlink]]))].astype(np.int64)
+    last_cost = np.concatenate((np.zeros(own.size, whole.dtype), costs.whole[last_arc[is_downlink]]))
+
+    gateways, is_inner = distinct(gateway), ~stub[tail] & ~stub[head]
+    inner_costs = replace(costs, whole=costs.whole[is_inner])
+    to_gateway = _core_distances(core.size, in_core[tail[is_inner]], in_core[head[is_inner]], inner_costs, gateways)
+    from_core = np.full((dests.size, core.size), costs.infinite, whole.dtype)
+    _lower(from_core, column, np.ascontiguousarray(to_gateway.T), np.searchsorted(gateways, gateway), last_cost)
+    whole[core] = from_core.T
+
+    is_uplink = stub[tail] & ~stub[head]
+    _lower(whole, tail[is_uplink], whole, head[is_uplink], costs.whole[is_uplink])
+    np.minimum.at(whole, (tail[last_arc], last_column), costs.whole[last_arc])
     whole[dests, np.arange(dests.size)] = 0
-    _relax(whole, tail, head, costs, stub, dests)
     return whole
 
 
-def _relax(
-    whole: NDArray[Any],
-    tail: NDArray[np.int32],
-    head: NDArray[np.int32],
-    costs: ExactCosts,
-    stub: NDArray[np.bool_] | None,
-    dests: NDArray[np.int64],
-) -> None:
-    """Run Bellman-Ford in place for all destinations at once."""
-    starts = segment_starts(tail)
-    if not starts.size:
-        return
-    movers = tail[starts]
-    while True:
-        before = whole[movers]
-        onward = _onward(whole, head, costs.infinite, stub, dests)
-        through = np.minimum.reduceat(onward + costs.whole[:, None], starts, axis=0)
-        after = np.minimum(before, through)
-        if np.array_equal(before, after):
-            return
-        whole[movers] = after
+def _arcs_into_stubs(
+    n: int, head: NDArray[np.int32], stub: NDArray[np.bool_], dests: NDArray[np.int64]
+) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+    """Return the sorted (column, arc) pairs of the arcs into those `dests` that are stubs."""
+    return ValueIndex(np.where(stub[head], head, -1), n).members(dests)
+
+
+def _core_distances(
+    n: int, tail: NDArray[np.int32], head: NDArray[np.int32], costs: ExactCosts, dests: NDArray[np.int64]
+) -> NDArray[Any]:
+    """Return the distances as [loc, dest] if all brokers forward messages, by rustworkx or Bellman-Ford."""
+    if _FEW * dests.size > n >= _RUSTWORKX_FROM and costs.infinite < FLOAT_EXACT:
+        whole = _distances_rustworkx(n, tail, head, costs)
+        return whole if np.array_equal(dests, np.arange(n)) else whole.take(dests, axis=1)
+    whole = np.full((n, dests.size), costs.infinite, costs.whole.dtype)
+    whole[dests, np.arange(dests.size)] = 0
+    improved: NDArray[np.integer] = dests
+    while improved.size:
+        is_improved = np.zeros(n, np.bool_)
+        is_improved[improved] = True
+        arcs = np.flatnonzero(is_improved[head])
+        improved = _lower(whole, tail[arcs], whole, head[arcs], costs.whole[arcs])
+    return whole
+
+
+def _lower(
+    whole: NDArray[Any], row: NDArray[np.integer], onward: NDArray[Any], via: NDArray[np.integer], cost: NDArray[Any]
+) -> NDArray[np.integer]:
+    """Lower each ``whole[row[i]]`` to ``onward[via[i]] + cost[i]`` in place. Return the rows that have changed.
+
+    Equal values of `row` must be adjacent.
+    """
+    changed = [row[:0]]
+    step = max(1, _BLOCK // max(whole.shape[1], 1))
+    for first in range(0, row.size, step):
+        part = slice(first, first + step)
+        starts = segment_starts(row[part])
+        rows = row[part][starts]
+        before, offer = whole[rows], _least_of_runs(onward[via[part]] + cost[part, None], starts)
+        whole[rows] = np.minimum(before, offer)
+        changed.append(rows[(offer < before).any(axis=1)])
+    return np.concatenate(changed)
+
+
+def _least_of_runs(values: NDArray[Any], starts: NDArray[np.intp]) -> NDArray[Any]:
+    """Return the minimum of each run of rows. ``reduceat`` alone is slow for many short runs of long rows."""
+    if values.shape[1] < _LONG_ROW:
+        return np.minimum.reduceat(values, starts, axis=0)
+    lengths = np.diff(starts, append=len(values))
+    least = np.empty((starts.size, values.shape[1]), values.dtype)
+    for length in distinct(lengths).tolist():
+        runs = np.flatnonzero(lengths == length)
+        least[runs] = values[starts[runs] + np.arange(length)[:, None]].min(axis=0)
+    return least
 
 
 def _distances_rustworkx(n: int, tail: NDArray[np.int32], head: NDArray[np.int32], costs: ExactCosts) -> NDArray[Any]:
@@ -222,16 +273,18 @@ def _next_hops(
     dests: NDArray[np.int64],
 ) -> NDArray[np.int32]:
     """Return the lowest-numbered next hop on a shortest path, as [loc, dest]."""
-    hop = np.full(whole.shape, NO_HOP, np.int32)
-    starts = segment_starts(tail)
-    if not starts.size:
-        return hop
-    movers = tail[starts]
-    step = max(1, _BLOCK // tail.size)
-    for first in range(0, whole.shape[1], step):
-        to = slice(first, first + step)
-        onward = _onward(whole[:, to], head, costs.infinite, stub, dests[to])
-        tight = onward + costs.whole[:, None] == whole[tail, to]
-        best = np.minimum.reduceat(np.where(tight, head[:, None], np.int32(n)), starts, axis=0)
-        hop[movers, to] = np.where(best < n, best, NO_HOP)
+    hop = np.full(whole.shape, n, np.int32)  # `n` stands for no neighbour.
+    into_core = np.arange(tail.size) if stub is None else np.flatnonzero(~stub[head])
+    step = max(1, _BLOCK // max(dests.size, 1))
+    for first in range(0, into_core.size, step):
+        arcs = into_core[first : first + step]
+        starts = segment_starts(tail[arcs])
+        movers = tail[arcs[starts]]
+        is_tight = whole[head[arcs]] + costs.whole[arcs, None] == whole[tail[arcs]]
+        hop[movers] = np.minimum(hop[movers], _least_of_runs(np.where(is_tight, head[arcs, None], np.int32(n)), starts))
+    if stub is not None:
+        column, arcs = _arcs_into_stubs(n, head, stub, dests)
+        is_tight = costs.whole[arcs] == whole[tail[arcs], column]
+        np.minimum.at(hop, (tail[arcs[is_tight]], column[is_tight]), head[arcs[is_tight]])
+    hop[hop == n] = NO_HOP
     return hop
