@@ -38,6 +38,7 @@ SMALL: dict[str, list[list[str]]] = {
     "estates": [["--sizes", "0.1"]],
     "filters": [["--filters", "50", "--runs", "1"]],
     "fleet": [["memory"]],  # the others need Spark
+    "irregular": [["budgets", "static", "bridged", "--brokers", "200"]],
     "path_lengths": [["--graphs", "2"]],
     "plan": [["--colours", "10"]],
     "planned": [["--brokers", "192", "--degree", "4"]],

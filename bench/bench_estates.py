@@ -53,7 +53,7 @@ ESTATES = {
 
 
 class Run(NamedTuple):
-    """The cost of one check, and the status of its verdict. The status is "stopped" if it reached the limit."""
+    """The cost of one command, and its verdict or exit code. The status is "stopped" if it reached the limit."""
 
     seconds: float
     megabytes: float
@@ -69,25 +69,32 @@ def estate_text(name: str, size: float, *, has_mistake: bool = False) -> str:
     return text.replace(estate.right, estate.wrong) if has_mistake else text
 
 
-def momlint(checkout: Path, path: Path, limit: int, *arguments: str) -> tuple[bytes | None, resource.struct_rusage]:
+def momlint(checkout: Path, path: Path, limit: int, *arguments: str) -> tuple[bytes | None, Run]:
     """Run the momlint of a checkout on a file. The output is None if the run needs over `limit` CPU seconds."""
-    command = [sys.executable, "-P", "-m", "momlint", *arguments, path.name]
+    command_line = [sys.executable, "-P", "-m", "momlint", *arguments, path.name]
     environment = {**os.environ, "PYTHONPATH": str(checkout)}
     with tempfile.TemporaryFile() as output:
-        process = subprocess.Popen(command, env=environment, cwd=path.parent, stdout=output)
+        process = subprocess.Popen(command_line, env=environment, cwd=path.parent, stdout=output)
         resource.prlimit(process.pid, resource.RLIMIT_CPU, (limit, limit))
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
         output.seek(0)
-        return (None if process.returncode < 0 else output.read()), usage
+        run = Run(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, f"exit {process.returncode}")
+        if process.returncode < 0:
+            return None, run._replace(status="stopped")
+        return output.read(), run
 
 
-def check(checkout: Path, path: Path, limit: int) -> Run:
+def command(checkout: Path, path: Path, limit: int, *arguments: str) -> Run:
+    """Run any command on a file, and discard its output."""
+    return momlint(checkout, path, limit, *arguments)[1]
+
+
+def check(checkout: Path, path: Path, limit: int, *options: str) -> Run:
     """Check a file. The time limit of a query counts elapsed time, so it is set far above `limit`."""
     arguments = ["check", "--no-cache", "--jobs", "1", "--format", "json", "--timeout", str(100 * limit)]
-    output, usage = momlint(checkout, path, limit, *arguments)
-    status = "stopped" if output is None else json.loads(output)["verdict"]["status"]
-    return Run(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, status)
+    output, run = momlint(checkout, path, limit, *arguments, *options)
+    return run._replace(status=json.loads(output)["verdict"]["status"]) if output else run
 
 
 def long_form(path: Path, limit: int) -> str:
