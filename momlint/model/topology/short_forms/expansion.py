@@ -129,9 +129,9 @@ class Expansion:
             self.checked.expanded.add(path)
         self.checked.kept[path] = positions
 
-    def add_match(self, path: Path, written: Path, name: str, total: int) -> None:
+    def add_match(self, path: Path, written: Path, name: str, total: int, values: Bindings | None = None) -> None:
         """Record that the entry at `written` stands for the one at `path`."""
-        self.origins.add_match(self.place(*path), Match(self.place(*written), name, total, self._row))
+        self.origins.add_match(self.place(*path), Match(self.place(*written), name, total, self._row, values))
 
     def select(self, selector: str, bindings: Bindings, place: Place) -> Selected | None:
         """Return the brokers of a selector or of a `SelectorList`. Report one that matches nothing, and return None.

@@ -129,7 +129,7 @@ class _LinkExpander:
                 link = changed(attributes[values], source=pair.tail, target=pair.head)
             with expansion.in_row(pair.table_row):
                 links.append(self.with_alternatives(link, pair, ("links", index)))
-                expansion.add_match(("links", index), self._path, name, len(pairs))
+                expansion.add_match(("links", index), self._path, name, len(pairs), pair.bindings)
         if not entry.for_each:
             self._check_pattern(pairs, links)
         self._locate_listed_ends(pairs, first_index)

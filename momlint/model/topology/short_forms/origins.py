@@ -18,6 +18,8 @@ class Match(NamedTuple):
     name: str
     total: int
     row: Row | None = None
+    #: The values of a link's variables, from its row and from its selectors.
+    values: Mapping[str, str] | None = None
 
 
 class BrokerRows(NamedTuple):

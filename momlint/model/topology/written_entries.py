@@ -1,0 +1,98 @@
+"""Says which written entry made each broker and link, and with which values of its variables.
+
+    "shop-{r}-{n}": {for_each: {r: [eu, us], n: 1..2}}
+
+is one entry with the variables ``r`` and ``n``, and four members.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.base.name_patterns import VARIABLE
+from momlint.findings import Place
+from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+
+
+class WrittenEntry(NamedTuple):
+    """An entry of ``brokers`` or ``links``, or the ``neighbours`` of an entry of ``brokers``.
+
+    `label` is the broker's key or the link's ends, as written. `members` maps the index of each broker or link in the
+    topology to the values of its variables. An empty cell gives an empty value.
+    """
+
+    place: Place
+    label: str
+    members: dict[int, Mapping[str, str]]
+
+    def variables(self) -> dict[str, list[str]]:
+        """Return the distinct values of each variable. Those of the label come first, in its order."""
+        values: dict[str, dict[str, None]] = {name: {} for name in VARIABLE.findall(self.label)}
+        for member in self.members.values():
+            for name, value in member.items():
+                if value:
+                    values.setdefault(name, {})[value] = None
+        return {name: list(distinct) for name, distinct in values.items() if distinct}
+
+
+class WrittenEntries(NamedTuple):
+    """The entries of a topology in reading order. Each broker and each link is a member of exactly one."""
+
+    brokers: list[WrittenEntry]
+    links: list[WrittenEntry]
+
+
+def written_entries(loaded: LoadedTopology) -> WrittenEntries:
+    """Group the brokers and links by their entries. A link that another entry overrides stays with its pattern."""
+    assert loaded.topology is not None
+    return WrittenEntries(
+        brokers=_grouped(loaded, ((broker.place, broker.id) for broker in loaded.topology.brokers)),
+        links=_grouped(loaded, ((link.place, link.id) for link in loaded.topology.links)),
+    )
+
+
+def _grouped(loaded: LoadedTopology, named_places: Iterable[tuple[Place, str]]) -> list[WrittenEntry]:
+    entries: dict[Place, WrittenEntry] = {}
+    for index, (place, name) in enumerate(named_places):
+        match = loaded.origins.match_at(place)
+        if match is None:
+            written, match = loaded.origins.written(place), loaded.origins.match_of(place)
+        else:
+            written = match.entry
+        if written.path[2:3] == ("neighbours",):
+            written = written._replace(path=written.path[:3])
+        if written not in entries:
+            entries[written] = WrittenEntry(written, _label(loaded, written) or name, {})
+        values: Mapping[str, str] = {}
+        if match is not None:
+            values = match.values or (match.row.values if match.row else {})
+        entries[written].members[index] = values
+    return list(entries.values())
+
+
+def _label(loaded: LoadedTopology, written: Place) -> str:
+    """Return the key of a broker or the ends of a link, or nothing if the entry has neither."""
+    match written.path:
+        case ("brokers", str(key)):
+            return key
+        case ("brokers", key, "neighbours"):
+            return f"neighbours of {key}"
+    node = loaded.documents[written.document][1].find(written.path)
+    if isinstance(node, MappingNode):
+        values = {key.text: value for key, value in node.pairs()}
+        if "between" not in values:
+            return f"{_text(values.get('from'))} → {_text(values.get('to'))}"
+        node = values["between"]
+    return " ↔ ".join(map(_text, node.items)) if isinstance(node, SequenceNode) else ""
+
+
+def _text(selector: Node | None) -> str:
+    if isinstance(selector, SequenceNode):
+        return f"[{', '.join(map(_text, selector.items))}]"
+    if isinstance(selector, MappingNode):
+        return "{" + ", ".join(f"{key.text}: {_text(value)}" for key, value in selector.pairs()) + "}"
+    return selector.text if isinstance(selector, ScalarNode) else ""
