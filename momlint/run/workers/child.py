@@ -43,6 +43,7 @@ def main() -> None:
     # Redirect other output to standard error, so that it cannot corrupt the frames.
     out = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
+    frames = _take_standard_input()
     parent = os.getppid()
     _die_with_parent()
     _cap_memory(int(os.environ.get(MEMORY, "0")))
@@ -55,9 +56,20 @@ def main() -> None:
     if os.getppid() != parent:  # the parent exited before `_die_with_parent` took effect
         os._exit(1)
     tasks: queue.SimpleQueue[Any] = queue.SimpleQueue()
-    threading.Thread(target=_listen, args=(sys.stdin.buffer, tasks), daemon=True).start()
+    threading.Thread(target=_listen, args=(frames, tasks), daemon=True).start()
     write_frame(out, ("ready",))
     _serve(tasks, out)
+
+
+def _take_standard_input() -> IO[bytes]:
+    """Return a duplicate of standard input, and redirect the original to the null device.
+
+    On Windows, loading a library such as numpy hangs while another thread waits for the original.
+    """
+    duplicate = os.fdopen(os.dup(0), "rb")
+    with open(os.devnull, "rb") as null:
+        os.dup2(null.fileno(), 0)
+    return duplicate
 
 
 def _listen(stream: IO[bytes], tasks: queue.SimpleQueue[Any]) -> None:

@@ -212,3 +212,9 @@ def test_arrays_in_frames() -> None:
     for length in range(0, len(whole) // 2, 7):
         with pytest.raises(EOFError):
             read_frame(io.BytesIO(whole[:length]))
+
+
+def test_frames_do_not_arrive_on_standard_input() -> None:
+    with ChildSupervisor(LIMITS) as guard:
+        ((_, result),) = guard.run(ScriptedWork(("input",)), [0])
+    assert result.text == "null device"

@@ -77,6 +77,8 @@ class ScriptedWork(Work[UnitResult]):
             time.sleep(10_000)
         elif order == "unreadable":
             order = Unreadable()
+        elif order == "input":
+            order = "null device" if os.path.samestat(os.fstat(0), os.stat(os.devnull)) else "pipe"
         elif order == "pid":
             order = str(os.getpid())
         _done += 1
