@@ -77,7 +77,6 @@ function where(at) {
 
 function prepare(one) {
   one.ways = one.ways.map(([stops, cables, lines, says, arrives, refused, checks]) => ({ stops, cables, lines, says, arrives, refused, checks }));
-  for (const { members } of one.connectors) for (const member of members) one.links[member].members = members;
   one.between = new Map();
   one.pairs = [...one.pairs, ...one.routes].map(([tail, head, label, topics, usual, others, routeEnds]) => {
     const ends = routeEnds && routeEnds.map(([client, queue, checks]) => ({ client, queue, checks }));

@@ -55,6 +55,8 @@ function chooseTopic() {
 function openEstate(index) {
   estate = data.estates[index];
   reset();
+  openedSets = [];
+  overviewKey = "";
   fillSelects();
   $("estate").value = index;
   useSheet(estate.firstExpansion);
@@ -110,7 +112,7 @@ function load(fresh) {
   const notices = data.failures.concat(first ? data.estates.flatMap((one) => one.notes) : []);
   document.querySelectorAll(".left-out").forEach((one) => one.remove());
   if (notices.length) $("below").prepend(h("div", { class: "left-out small" }, notices.map((one) => h("p", {}, one))));
-  if (!first) data.estates.push(prepare({ name: "", label: "", kind: "none", noun: { singular: "broker", plural: "brokers" }, boxes: [], connectors: [], legend: [], expanded: [], expansions: [], firstExpansion: null, parts: [], routes: [], covered: [], brokers: [], links: [], topics: [], states: [{ name: "", kind: "supposed", links: [], brokers: [] }], ways: [], pairs: [], notes: [], width: 0, height: 0 }));
+  if (!first) data.estates.push(prepare({ name: "", label: "", kind: "none", noun: { singular: "broker", plural: "brokers" }, boxes: [], connectors: [], legend: [], expanded: [], expansions: [], brokerSets: [], firstExpansion: null, parts: [], routes: [], covered: [], brokers: [], links: [], topics: [], states: [{ name: "", kind: "supposed", links: [], brokers: [] }], ways: [], pairs: [], notes: [], width: 0, height: 0 }));
   listRequirements();
   openEstate(0);
 }
@@ -123,8 +125,10 @@ function reload(fresh) {
   const kept = { broker: name(estate.brokers, view.broker), link: name(estate.links, view.link), topic: name(estate.topics, view.topic) };
   const state = failing();
   const failed = [state.links.map((one) => estate.links[one].id), state.brokers.map(brokerName)];
+  const openedNames = openedSets.map((number) => estate.brokerSets[number].name);
   load(fresh);
   if (index > 0 && index < data.estates.length) openEstate(index);
+  openedSets = openedNames.map((opened) => estate.brokerSets.findIndex((brokerSet) => brokerSet.name === opened)).filter((number) => number >= 0);
   const find = (list, id) => { const at = list.findLastIndex((one) => (one.id || one.name) === id); return id === null || at < 0 ? null : at; };
   view.broker = find(estate.brokers, kept.broker);
   view.link = find(estate.links, kept.link);
@@ -163,6 +167,7 @@ function start() {
   $("typed").addEventListener("input", showTypedTopic);
   $("level").addEventListener("change", listFindings);
   $("only").addEventListener("change", () => { listRows(); update(); });
+  $("close").addEventListener("click", closeBox);
   $("play").addEventListener("click", play);
   $("back").addEventListener("click", () => { stop(); goTo(view.at - 1); });
   $("next").addEventListener("click", () => { stop(); goTo(view.at === null ? 0 : view.at + 1); });

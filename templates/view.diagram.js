@@ -1,5 +1,10 @@
 // Draw the computed shapes, and handle zooming, panning and clicks.
 
+const READABLE_SCALE = 0.94;
+const TALLEST_FRAME = 1000;
+const ZOOM_BAR = 26;
+const FEW_BROKERS = 20;
+
 // The SVG element of each link, broker and client. The members of a group share one element.
 let links = [];
 let brokers = [];
@@ -33,16 +38,19 @@ function draw() {
     const { members } = connector;
     const one = estate.links[members[0]];
     const direction = one.one_way ? "one-way" : estate.kind === "relayed" ? "two-way" : "";
-    const group = set(cableNode(connector, `${direction} ${one.kind} ${riskOf(one)}`), { "data-link": members[0] });
+    const group = set(cableNode(connector, `${direction} ${one.kind} ${riskOf(estate.links, members)}`), { "data-link": members[0] });
     group.append(tooltip(estate.links, members));
-    for (const member of members) links[member] = group;
+    for (const member of members) {
+      links[member] = group;
+      estate.links[member].members = members;
+    }
     canvas.append(group);
   }
   canvas.append(missing);
   for (const shape of sheet.boxes) {
     const { members } = shape;
     const one = estate.brokers[members[0]];
-    const group = set(boxNode(shape, estate.brokers, `broker ${one.shape} ${one.external ? "external" : ""} ${riskOf(one)}`, 6), { "data-broker": members[0] });
+    const group = set(boxNode(shape, estate.brokers, `broker ${one.shape} ${one.external ? "external" : ""} ${riskOf(estate.brokers, members)}`, 6), { "data-broker": members[0] });
     for (const member of members) brokers[member] = group;
     canvas.append(group);
   }
@@ -54,11 +62,17 @@ function draw() {
   const zooms = [["+", 0.75, "Zoom in"], ["−", 1.33, "Zoom out"], ["⤢", 0, "Show all"]].map(([sign, by, label]) =>
     h("button", { type: "button", "aria-label": label, tabindex: -1, onclick: () => (by ? zoom(by) : fit()) }, sign));
   frameNode.append(canvas, h("div", { class: "zoom" }, zooms));
+  // A long verdict leaves little room, so the frame grows until the labels of a large estate are readable.
+  const scale = Math.min(READABLE_SCALE, frameNode.clientWidth / sheet.width);
+  const isLarge = estate.brokers.length > FEW_BROKERS;
+  frameNode.style.minHeight = isLarge ? `${Math.min(TALLEST_FRAME, Math.max(sheet.height, 440) * scale) + ZOOM_BAR}px` : "";
+  // The zoom buttons must not cover a box.
+  if (isLarge) canvas.style.paddingTop = `${ZOOM_BAR}px`;
   fit();
 }
 
 // A risk applies in every scenario. `markFaults` adds the faults of the selected one.
-const riskOf = ({ fault }) => (fault === "risk" ? fault : "");
+const riskOf = (elements, members) => (members.some((member) => elements[member].fault === "risk") ? "risk" : "");
 
 function markFaults() {
   const normal = (elements) => [...elements.keys()].filter((index) => elements[index].fault === "fault");
@@ -152,6 +166,7 @@ function onDrawing() {
     const link = event.target.closest && event.target.closest("[data-link]");
     const part = event.target.closest && event.target.closest("[data-part]");
     if (part) { chooseElement("part", Number(part.dataset.part)); return; }
+    if (broker && canOpen(broker.dataset.broker)) { openBox(Number(broker.dataset.broker)); return; }
     // A click on a group lists its members. It must not act on the first of them.
     const element = broker ? estate.brokers[broker.dataset.broker] : link && estate.links[link.dataset.link];
     if (!(element && element.members.length > 1) && studio.picked(broker && Number(broker.dataset.broker), link && primaryLink(Number(link.dataset.link)))) return;

@@ -8,6 +8,7 @@ function update() {
     $("to").value = pair.head;
     fillMessages(pair.tail, pair.head);
   }
+  updateOverview();
   updateRequirements();
   markFaults();
   markStranded();
@@ -46,7 +47,8 @@ function lostText() {
   }
   const noun = estate.needed ? "topic" : "source-destination pair";
   const missed = [...new Set([...groups.lost, ...groups.cut])];
-  if (says) return missed.length ? `Not required, and not delivered: ${listed(missed, 1)}.` : "";
+  const omitsRoutes = data.requirements.some((requirement) => requirement.omitted);
+  if (says) return missed.length ? `${omitsRoutes ? "Not" : "Not required, and not"} delivered: ${listed(missed, 1)}.` : "";
   const sentences = [];
   if (groups.lost.size) sentences.push(`Lost: ${counted(groups.lost.size, noun)}, ${listed([...groups.lost])}.`);
   if (groups.cut.size) sentences.push(`No path is left: ${counted(groups.cut.size, noun)}, ${listed([...groups.cut])}.`);

@@ -63,6 +63,7 @@ function revealFailedMembers() {
 }
 
 function expandNode(broker) {
+  if (canOpen(broker)) return set(button("Open its box", () => openBox(broker)), { id: "toggle" });
   const index = estate.expansions.findLastIndex(({ expanded }) => expanded.includes(broker));
   if (index < 0) return "";
   const isExpanded = sheet.expanded.includes(broker);

@@ -13,20 +13,23 @@ from typing import NamedTuple
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.tools.view.clients import client_groups
+from momlint.tools.view.compact import lay_out_compactly
 from momlint.tools.view.form import (
     ClientConnector,
     ClientLink,
     DrawnBox,
     DrawnConnector,
     DrawnZone,
+    Focus,
     Picture,
     Shape,
     Sheet,
 )
-from momlint.tools.view.grouping import common_text, framed_sites, groups
+from momlint.tools.view.grouping import FEW_BROKERS, common_text, framed_sites, groups
 from momlint.tools.view.labels import MAX_LINES, Label, fitting_characters, label_of, shortened
 from momlint.tools.view.layout import FRAME_MARGIN, MAX_ROUTED, DiagramLayout, Edge, Point, lay_out, on_circle
 from momlint.tools.view.member_rows import MemberBox, add_member_rows
+from momlint.tools.view.overview import Overview, first_values
 from momlint.tools.view.shapes import extra_width, legend_of, outline
 
 _BOX_PADDING, _LINK_PADDING = (22, 12), (8, 4)
@@ -60,18 +63,17 @@ class _Line(NamedTuple):
     is_reversed: bool = False
 
 
-def arrange(picture: Picture) -> None:
-    """Lay out `picture`, and add a layout for each way to expand its brokers."""
+def arrange(picture: Picture, focus: Focus) -> None:
+    """Lay out `picture`, and add a layout for each way to expand its brokers. Only an overview uses `focus`."""
     if not picture.brokers:
         return
+    if picture.broker_sets:
+        _add_notes(picture, arrange_overview(picture, picture, focus))
+        return
     brokers, links = groups(picture)
-    layout = _Arrangement(picture, brokers, links, ()).fill(picture)
-    if picture.warning:
-        picture.notes.append(picture.warning)
-    elif not layout.routed:
-        picture.notes.append(
-            f"The diagram has more than {MAX_ROUTED} brokers or links, so its links are straight and have no labels."
-        )
+    is_large = len(picture.brokers) > FEW_BROKERS and not picture.clients and not picture.parts
+    layout = _Arrangement(picture, brokers, links, ()).fill(picture, may_compact=is_large)
+    _add_notes(picture, layout)
     sizes = Counter(part.broker for part in picture.parts)
     expandable = [members[0] for members in brokers if len(members) == 1 and members[0] in sizes and layout.routed]
     parts = sum(sizes[broker] for broker in expandable)
@@ -93,6 +95,35 @@ def arrange(picture: Picture) -> None:
         at_fault = {part.broker for part in picture.parts if part.fault == "fault"}
         showing = (number for number, drawn in enumerate(picture.expansions) if at_fault.intersection(drawn.expanded))
         picture.first_expansion = next(showing, None)
+
+
+def arrange_overview(picture: Picture, sheet: Sheet, focus: Focus) -> DiagramLayout:
+    """Fill `sheet` with the most detailed overview that is readable."""
+    by_entry = Overview(picture, (), focus)
+    choices = [(by_entry, False), (by_entry, True)]
+    if opened := first_values(picture):
+        choices.insert(0, (Overview(picture, opened, focus), False))
+    for overview, is_brief in choices:
+        layout = _OverviewArrangement(picture, overview, is_brief=is_brief).fill(sheet, may_compact=is_brief)
+        if layout.is_readable:
+            break
+    sheet.opened_sets = () if overview is by_entry else opened
+    for line in filter(overview.is_inside, overview.lines):
+        box = next(box for box in sheet.boxes if picture.links[line[0]].tail in box.members)
+        loop = f"M{box.x + box.width / 2 - 12:.1f} {box.y - box.height / 2:.1f}a12 12 0 1 1 12 12"
+        sheet.connectors.append(DrawnConnector(line, loop))
+    return layout
+
+
+def _add_notes(picture: Picture, layout: DiagramLayout) -> None:
+    if picture.warning:
+        picture.notes.append(picture.warning)
+    elif not layout.routed:
+        picture.notes.append(
+            f"The diagram has more than {MAX_ROUTED} brokers or links, so its links are straight and have no labels."
+        )
+    elif layout.lacks_labels:
+        picture.notes.append("Some links have no room for a label. Select a link to see its filters and latency.")
 
 
 class _Arrangement:
@@ -119,26 +150,28 @@ class _Arrangement:
         self._sites: dict[str, list[int]] = defaultdict(list)
         framed = set() if expanded else framed_sites(picture)
         for box, members in enumerate(brokers):
-            if picture.brokers[members[0]].site in framed:
-                self._sites[picture.brokers[members[0]].site].append(box)
+            site, *other_sites = {picture.brokers[member].site for member in members}
+            if site in framed and not other_sites:
+                self._sites[site].append(box)
 
-    def fill(self, sheet: Sheet) -> DiagramLayout:
-        """Compute the layout, and set the shapes and the size of `sheet`."""
+    def fill(self, sheet: Sheet, *, may_compact: bool = False) -> DiagramLayout:
+        """Set the shapes and the size of `sheet`. With `may_compact`, give up frames and labels to stay readable."""
         picture, uses, bindings = self._picture, self._uses(), self._bindings()
         nodes = [*self._brokers, *self._clients, *self._parts]
         lines = [*self._links, *(line for line, _ in uses), *bindings]
         sizes = tuple(node.label.size((_BOX_PADDING[0] + extra_width(node.shape), _BOX_PADDING[1])) for node in nodes)
-        layout = self._lay_out(sizes, (*map(_edge, lines), *self._ties([line for line, _ in uses])))
+        edges = (*map(_edge, lines), *self._ties([line for line, _ in uses]))
+        layout = self._lay_out(sizes, edges)
+        if may_compact and layout.routed and not layout.is_readable:
+            layout = lay_out_compactly(sizes, edges) or layout
         boxes = (
             DrawnBox(node.members, *centre, *size, node.label.placed(centre), outline(node.shape, centre, size))
             for node, centre, size in zip(nodes, layout.centres, sizes, strict=True)
         )
         connectors = map(_connector, lines, layout.paths, layout.labels)
         sheet.width, sheet.height = layout.width, layout.height
-        if self._sites:
-            sheet.sites = [*map(self._site_frame, self._sites, layout.frames)]
-        else:
-            sheet.frames = layout.frames
+        sheet.sites = [*map(self._site_frame, self._sites, layout.frames)]
+        sheet.frames = () if self._sites else layout.frames
         # Each list takes its share from the two iterators, in the order of `nodes` and `lines`.
         sheet.boxes = [*islice(boxes, len(self._brokers))]
         sheet.client_boxes = [*islice(boxes, len(self._clients))]
@@ -289,6 +322,30 @@ class _Arrangement:
         for read, written in sorted(steps):
             if self._broker_at[read] == self._broker_at[written] and (written, read) not in steps:
                 yield Edge(read, written, is_directed=True, layers=2)
+
+
+class _OverviewArrangement(_Arrangement):
+    """The nodes and lines of an overview, without the links inside its boxes."""
+
+    def __init__(self, picture: Picture, overview: Overview, *, is_brief: bool) -> None:
+        self._overview, self._is_brief = overview, is_brief
+        between = [line for line in overview.lines if not overview.is_inside(line)]
+        super().__init__(picture, [box.members for box in overview.boxes], between, ())
+        # A frame must hold all the brokers of its site.
+        sizes = Counter(broker.site for broker in picture.brokers)
+        for site, boxes in [*self._sites.items()]:
+            if sum(len(overview.boxes[box].members) for box in boxes) < sizes[site]:
+                del self._sites[site]
+
+    def _broker_node(self, members: list[int]) -> _Node:
+        node = super()._broker_node(members[:1])
+        if len(members) == 1:
+            return node
+        return node._replace(members=members, label=self._overview.box_label(self._box_of[members[0]]))
+
+    def _link_line(self, members: list[int]) -> _Line:
+        label = self._overview.line_label(members, is_brief=self._is_brief)
+        return super()._link_line(members[:1])._replace(members=members, label=label)
 
 
 def _by_part(link: ClientLink, boxes: dict[tuple[int, Shape, str], int]) -> Iterator[tuple[int | None, ClientLink]]:

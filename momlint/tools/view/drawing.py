@@ -48,10 +48,12 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         at = places.of(loaded, link.place)
         filters = _filters(link) if kind == "relayed" and not is_content else ()
         id_ = arrow(picture.brokers[end].id for end in (link.tail, link.head)) if is_content else link.id
-        latency = f"{_both(link.latency_ms, link.latency_ms_back)} ms" if link.has_latency else ""
-        picture.links.append(
-            DrawnLink(id_, link.tail, link.head, link.one_way, _about_link(link), at, filters=filters, latency=latency)
-        )
+        drawn_link = DrawnLink(id_, link.tail, link.head, link.one_way, _about_link(link), at, filters=filters)
+        if link.has_latency:
+            forth, back = link.latency_ms, link.latency_ms_back
+            latencies = (forth,) if back is None else (forth, back)
+            drawn_link = drawn_link._replace(latency=f"{_both(forth, back)} ms", latencies_ms=latencies)
+        picture.links.append(drawn_link)
         picture.link_sources.setdefault(places.position(loaded, link.place), set()).add(number)
         for row, entry in enumerate(link.filters or ()):
             position = places.position(loaded, entry.place)

@@ -80,6 +80,26 @@ class DrawnLink(NamedTuple):
     primary: int = -1
     #: The label of its latency, if the file states one.
     latency: str = ""
+    latencies_ms: tuple[float, ...] = ()
+
+
+class BrokerSet(NamedTuple):
+    """Brokers that share a box until it is opened. `noun` names one, and `parent` is the enclosing set or -1."""
+
+    name: str
+    noun: str
+    members: list[int]
+    parent: int
+    #: The number of values of its first variable.
+    parts: int
+
+
+class Focus(NamedTuple):
+    """The `brokers` that need a box each in an overview, and the failed elements that it must show."""
+
+    brokers: frozenset[int] = frozenset()
+    failed_links: frozenset[int] = frozenset()
+    failed_brokers: frozenset[int] = frozenset()
 
 
 class Zone(NamedTuple):
@@ -252,6 +272,8 @@ class Sheet:
     #: The text before each row of cluster members.
     headings: list[TextLine] = field(default_factory=list)
     legend: list[LegendEntry] = field(default_factory=list)
+    #: The broker sets that an overview shows in parts.
+    opened_sets: Sequence[int] = ()
 
 
 class DrawnFlow(NamedTuple):
@@ -446,6 +468,8 @@ class Picture(Sheet):
     conditions: list[DrawnCondition] = field(default_factory=list)
     parts: list[DrawnPart] = field(default_factory=list)
     part_links: list[PartLink] = field(default_factory=list)
+    #: A diagram with broker sets is an overview. Each set follows its parent.
+    broker_sets: list[BrokerSet] = field(default_factory=list)
     expansions: list[Sheet] = field(default_factory=list)
     #: The index of the expansion that the diagram opens with, or None.
     first_expansion: int | None = None

@@ -20,11 +20,12 @@ from momlint.readers.inputs.units import units_of
 from momlint.source.collector import collector_paused
 from momlint.tools.view.arranging import arrange
 from momlint.tools.view.clients import add_clients
-from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
+from momlint.tools.view.form import DrawOptions, Focus, Picture, SourceLocations
 from momlint.tools.view.merging import merged
+from momlint.tools.view.overview import add_broker_sets
 from momlint.tools.view.parts import add_parts
 from momlint.tools.view.requirements import add_routed_requirements, records_of
-from momlint.tools.view.showing import mark_faults
+from momlint.tools.view.showing import Index, focus_of, mark_faults
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report
@@ -265,7 +266,10 @@ def _diagram(
         add_clients(picture, opened, numbered, findings)
         for loaded, own_brokers in numbered:
             add_parts(picture, opened, loaded, own_brokers, findings)
-    arrange(picture)
+    is_written = len(parts) == 1 and (opened is None or opened.deployment is None)
+    add_broker_sets(picture, parts[0] if is_written else None)
+    errors = [finding for finding in findings if finding.severity == "error"]
+    arrange(picture, focus_of(errors[0], Index(picture)) if errors and picture.broker_sets else Focus())
     return picture
 
 

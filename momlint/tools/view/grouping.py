@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from momlint.tools.view.form import Picture
 
-#: Only topologies with more than `_FEW` brokers have groups. A group has at least `_SMALLEST` members.
-_FEW, _SMALLEST = 20, 8
+#: Only topologies with more than `FEW_BROKERS` brokers have groups. A group has at least `_SMALLEST` members.
+FEW_BROKERS, _SMALLEST = 20, 8
 #: An edge broker has at most this many neighbours, such as a hub and its standby.
 _MAX_NEIGHBOURS = 2
 #: A diagram with more sites draws no frames around them.
@@ -30,7 +30,7 @@ def groups(picture: Picture) -> tuple[list[list[int]], list[list[int]]]:
         attached[link.head].append(number)
     similar: dict[object, list[int]] = {}
     sites = framed_sites(picture)
-    candidates = picture.brokers if len(picture.brokers) > _FEW else []
+    candidates = picture.brokers if len(picture.brokers) > FEW_BROKERS else []
     for number, broker in enumerate(candidates):
         keys = {link: _link_key(picture, link, number) for link in attached[number]}
         neighbours = {key[0] for link, key in keys.items() if picture.links[link].kind != "standby"}
@@ -61,13 +61,16 @@ def common_text(texts: Sequence[str]) -> str:
     return re.sub("…+", "…", merged if len(set(map(len, split))) == 1 else merged + "…")
 
 
+def filter_shape(text: str, names: str) -> str:
+    """Replace the numbers in a filter, and the words that occur in the `names` of some brokers, with an ellipsis."""
+    name_words = set(_WORD.findall(names))
+    return _WORD.sub(lambda word: "…" if word[0].isdigit() or word[0] in name_words else word[0], text)
+
+
 def _link_key(picture: Picture, number: int, broker: int) -> tuple[int, bool, bool, str, str, str]:
     """Return the properties that links must share to be drawn as one, starting with the neighbouring broker."""
     link = picture.links[number]
-    name_words = set(_WORD.findall(picture.brokers[broker].id))
-    filters = _WORD.sub(
-        lambda word: "…" if word[0].isdigit() or word[0] in name_words else word[0], "\n".join(link.filters)
-    )
+    filters = filter_shape("\n".join(link.filters), picture.brokers[broker].id)
     outgoing = link.tail == broker
     return link.head if outgoing else link.tail, link.one_way, link.one_way and outgoing, link.fault, link.kind, filters
 

@@ -21,7 +21,7 @@ Point: TypeAlias = tuple[float, float]
 MAX_ROUTED = 400
 #: Above this many boxes, the distance matrix of `neato` is too slow.
 _MAX_STRESS = 1_000
-_MARGIN, _GAP, _INCH = 24.0, 30.0, 72.0
+_MARGIN, _GAP, INCH = 24.0, 30.0, 72.0
 #: The space between a frame and its boxes.
 FRAME_MARGIN = 14
 
@@ -54,6 +54,12 @@ class DiagramLayout(NamedTuple):
     height: float
     routed: bool = True
     frames: Sequence[tuple[float, float, float, float]] = ()
+    lacks_labels: bool = False
+
+    @property
+    def is_readable(self) -> bool:
+        """Return whether the labels stay 11 pixels high in a browser window of 1,400 by 900."""
+        return self.routed and self.width <= 990 and self.height <= 680
 
 
 @lru_cache(maxsize=32)
@@ -86,7 +92,7 @@ def on_circle(sizes: Sequence[Point], edges: Sequence[Edge]) -> DiagramLayout:
     centres = [
         (round(middle - radius * math.cos(angle), 1), round(middle - radius * math.sin(angle), 1)) for angle in angles
     ]
-    paths = [_straight(centres, sizes, edge) for edge in edges]
+    paths = [straight(centres, sizes, edge) for edge in edges]
     return DiagramLayout(centres, paths, [None] * len(edges), 2 * middle, 2 * middle, routed=False)
 
 
@@ -110,7 +116,7 @@ def _breadth_first(count: int, edges: Sequence[Edge]) -> dict[int, int]:
     return order
 
 
-def _run(program: str, statements: Iterable[str]) -> Any:
+def run_graphviz(program: str, statements: Iterable[str]) -> Any:
     """Run a Graphviz layout in this process and return the graph."""
     import pygraphviz
 
@@ -133,7 +139,7 @@ def _layered(
     """
 
     def node(name: int, size: Point) -> str:
-        return f"{name} [width={size[0] / _INCH:.4f} height={size[1] / _INCH:.4f}]"
+        return f"{name} [width={size[0] / INCH:.4f} height={size[1] / INCH:.4f}]"
 
     # `dot` shifts parallel links sideways without avoiding boxes, so each gets its own waypoint.
     parallel = Counter(frozenset((edge.tail, edge.head)) for edge in edges)
@@ -158,7 +164,7 @@ def _layered(
         f"subgraph cluster{number} {{margin={frame_margin};{';'.join(map(str, boxes))}}}"
         for number, boxes in enumerate(framed)
     )
-    graph = _run("dot", statements)
+    graph = run_graphviz("dot", statements)
 
     # Read the positions back. In Graphviz, the y axis points up.
     left, bottom, right, top = map(float, graph.graph_attr["bb"].split(","))
@@ -183,41 +189,44 @@ def _layered(
             paths.append("M" + "L".join(f"{start}C{' '.join(rest)}" for start, *rest in curves))
         else:
             # Graphviz warns and omits the position if it cannot route a link.
-            paths.append(_straight(centres, sizes, edge))
+            paths.append(straight(centres, sizes, edge))
         labels.append(point(graph.get_node(route[1]).attr["pos"]) if edge.label else None)
     width, height = round(right - left + 2 * _MARGIN, 1), round(top - bottom + 2 * _MARGIN, 1)
     return DiagramLayout(centres, paths, labels, width, height, frames=[*map(frame, range(len(frames)))])
 
 
-def _on_grid(sizes: Sequence[Point], edges: Sequence[Edge]) -> DiagramLayout:
-    """Give each box its own grid cell, in the order of a fast layout that ignores sizes."""
+def rough_positions(count: int, edges: Sequence[Edge]) -> list[tuple[float, ...]]:
+    """Return the centres of `count` boxes in a fast layout that ignores their sizes."""
     import networkx
 
-    boxes = range(len(sizes))
-    connected = networkx.empty_graph(len(sizes))
+    boxes = range(count)
+    connected = networkx.empty_graph(count)
     connected.add_edges_from(edge[:2] for edge in edges)
     # Graphviz takes minutes to pack many separate components.
     connected.add_edges_from([(0, min(part)) for part in networkx.connected_components(connected) if 0 not in part])
     links = [f"{tail} -> {head}" for tail, head in connected.edges]
-    program = "neato" if len(sizes) <= _MAX_STRESS else "twopi"
-    graph = _run(program, ["graph [maxiter=40 splines=none root=0]", *map(str, boxes), *links])
-    rough_positions = [tuple(map(float, graph.get_node(box).attr["pos"].split(","))) for box in boxes]
+    program = "neato" if count <= _MAX_STRESS else "twopi"
+    graph = run_graphviz(program, ["graph [maxiter=40 splines=none root=0]", *map(str, boxes), *links])
+    return [tuple(map(float, graph.get_node(box).attr["pos"].split(","))) for box in boxes]
+
+
+def _on_grid(sizes: Sequence[Point], edges: Sequence[Edge]) -> DiagramLayout:
+    """Give each box its own grid cell, in the order of `rough_positions`."""
+    boxes, rough = range(len(sizes)), rough_positions(len(sizes), edges)
     width, height = (max(size[axis] for size in sizes) + _GAP for axis in (0, 1))
     # The grid is about 1.4 times as wide as it is high. Fill its columns from left to right.
     rows = min(len(sizes), math.ceil(math.sqrt(len(sizes) * width / height / 1.4)))
     columns = math.ceil(len(sizes) / rows)
-    across = sorted(boxes, key=rough_positions.__getitem__)
+    across = sorted(boxes, key=rough.__getitem__)
     centres = [(0.0, 0.0)] * len(sizes)
     for column in range(columns):
-        for row, box in enumerate(
-            sorted(across[column * rows : (column + 1) * rows], key=lambda box: rough_positions[box][1])
-        ):
+        for row, box in enumerate(sorted(across[column * rows : (column + 1) * rows], key=lambda box: rough[box][1])):
             centres[box] = round((column + 0.5) * width, 1), round((row + 0.5) * height, 1)
-    paths = [_straight(centres, sizes, edge) for edge in edges]
+    paths = [straight(centres, sizes, edge) for edge in edges]
     return DiagramLayout(centres, paths, [None] * len(edges), columns * width, rows * height, routed=False)
 
 
-def _straight(centres: Sequence[Point], sizes: Sequence[Point], edge: Edge) -> str:
+def straight(centres: Sequence[Point], sizes: Sequence[Point], edge: Edge) -> str:
     """Return a straight path that ends at the border of the head's box."""
     (x, y), (other_x, other_y), (width, height) = centres[edge.tail], centres[edge.head], sizes[edge.head]
     # The fraction of the line between the two centres that lies inside the head's box.

@@ -22,12 +22,14 @@ from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.variables import excerpt
 from momlint.report.requirements import worst_first
 from momlint.report.wording import verdict_lines
-from momlint.tools.view.showing import Index, faults_in, shown
+from momlint.tools.view.arranging import arrange_overview
+from momlint.tools.view.form import Focus, Sheet
+from momlint.tools.view.showing import Index, faults_in, focus_of, shown
 from momlint.version import __version__
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
-    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture, Sheet
+    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture
     from momlint.tools.view.gathering import PageContent
 
 #: The maximum number of characters shown of a source line.
@@ -44,6 +46,7 @@ _SCRIPTS = (
     "requirements",
     "matrix",
     "parts",
+    "overview",
     "clients",
     "controls",
 )
@@ -91,10 +94,14 @@ def svg(picture: Picture, state: int = 0, way: DrawnPath | None = None) -> str:
     """Render one scenario and one message path as SVG. The image follows the viewer's light or dark theme."""
     failed = picture.states[state] if picture.states else None
     sheet = picture if picture.first_expansion is None else picture.expansions[picture.first_expansion]
+    if picture.broker_sets and failed and (state or way):
+        sheet = Sheet()
+        stops = frozenset(way.stops if way else ())
+        arrange_overview(picture, sheet, Focus(stops, frozenset(failed.links), frozenset(failed.brokers)))
     end = -1 if way and way.refused else None  # The message does not complete a refused last hop.
     faulty_links, faulty_brokers = faults_in(picture, state)
     return template("view.svg.j2").render(
-        picture=_printable(_masked(picture)),
+        picture=_printable(_masked(replace(picture, pairs=[], routes=[], ways=[], topics=[], flows=None))),
         sheet=sheet,
         failed_links=set(failed.links) if failed else set(),
         idle_links=set(failed.idle) if failed else set(),
@@ -105,6 +112,8 @@ def svg(picture: Picture, state: int = 0, way: DrawnPath | None = None) -> str:
             if failed and part.shape == "member" and part.id in failed.members
         },
         failed_brokers=set(failed.brokers) if failed else set(),
+        risky_links={number for number, link in enumerate(picture.links) if link.fault == "risk"},
+        risky_brokers={number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"},
         faulty_links=faulty_links,
         faulty_brokers=faulty_brokers,
         on_way=set(way.stops[:end]) if way else set(),
@@ -204,7 +213,7 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
     }
     findings = {
         (finding.code, finding.file, finding.span.start.line): number
-        for number, finding in enumerate(gathered.report.findings)
+        for number, finding in reversed([*enumerate(gathered.report.findings)])
     }
     entries = []
     for record in worst_first(gathered.report.verdict.requirements):
@@ -237,6 +246,8 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
         "noun": picture.noun._asdict(),
         **_sheet(picture),
         "expansions": [*map(_sheet, picture.expansions)],
+        "brokerSets": [brokers._asdict() for brokers in picture.broker_sets],
+        "openedSets": picture.opened_sets,
         "firstExpansion": picture.first_expansion,
         "parts": [part._asdict() | {"zone": part.zone and part.zone.caption} for part in picture.parts],
         "partLinks": [link._asdict() for link in picture.part_links],
@@ -352,6 +363,8 @@ def _finding(
     }
     if owner is not None and pictures[owner].brokers:
         data["show"] = shown(finding, pictures[owner], indices[owner])._asdict()
+        if pictures[owner].broker_sets:
+            data["focus"] = sorted(focus_of(finding, indices[owner]).brokers)
     return data
 
 

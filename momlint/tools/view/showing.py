@@ -9,11 +9,15 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import arrow
 from momlint.findings.masking import mask
+from momlint.tools.view.form import Focus
 from momlint.tools.view.requirements import violated_pairs
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related
     from momlint.tools.view.form import Fault, Picture
+
+#: A finding without a path opens the boxes of at most this many brokers.
+_MAX_CULPRITS = 6
 
 
 class Highlight(NamedTuple):
@@ -66,6 +70,27 @@ def shown(finding: Finding, picture: Picture, index: Index) -> Highlight:
             candidates, key=lambda number: witness.topic not in picture.pairs[number].label.split(" as "), default=None
         )
     return Highlight(state, walks, cables, links, brokers, pair)
+
+
+def focus_of(finding: Finding, index: Index) -> Focus:
+    """Return what an overview must show of a finding: its paths and its failure, or else the elements at its line."""
+    picture = index.picture
+    highlight = shown(finding, picture, index)
+    brokers = {broker for walk in highlight.walks for broker in walk}
+    if highlight.pair is not None and highlight.state is not None and not brokers:
+        pair = picture.pairs[highlight.pair]
+        for way in pair.others.get(highlight.state, pair.usual).ways:
+            brokers.update(picture.ways[way].stops)
+    if finding.witness is not None:
+        ends = finding.witness.source, finding.witness.destination
+        brokers.update(index.brokers[name] for name in ends if name in index.brokers)
+    if not brokers:
+        links, culprits = _elements_of(finding, highlight, index)[0]
+        for link in links:
+            culprits.update((picture.links[link].tail, picture.links[link].head))
+        brokers = culprits if len(culprits) <= _MAX_CULPRITS else set()
+    failed = highlight if highlight.state is None else picture.states[highlight.state]
+    return Focus(frozenset(brokers), frozenset(failed.links), frozenset(failed.brokers))
 
 
 def _links_along(

@@ -1,0 +1,251 @@
+// Open the boxes of an overview. The boxes and counts follow the rules of momlint/tools/view/overview.py.
+// Graphviz has laid out only the opening picture, so this file arranges every other one in rows.
+
+const MOST_FAILED = 8;
+const ROW = { width: 930, margin: 30, gap: 16, tierGap: 100 };
+const LETTER = { width: 7.2, height: 16 };
+// How far a line may bend sideways to avoid boxes, and where along it a label may stand.
+const BENDS = [0, 50, -50, 110, -110, 190, -190, 300, -300];
+const SHARES = Array.from({ length: 19 }, (_, step) => 0.5 + (step % 2 ? 1 : -1) * Math.ceil(step / 2) / 20);
+// Among more lines than this, a label that covers another line could be taken for its label.
+const FEW_LINES = 12;
+
+let openedSets = []; // the sets that the reader has opened, in order
+let overviewKey = ""; // identifies the displayed boxes; empty for the opening picture
+
+// Return the index of the outermost closed set of each broker that has one.
+function closedSets() {
+  const opened = new Set([...estate.openedSets, ...openedSets]);
+  const outermost = new Map();
+  estate.brokerSets.forEach(({ members, parent }, index) => {
+    if (!opened.has(index) && (parent < 0 || opened.has(parent))) for (const member of members) outermost.set(member, index);
+  });
+  return outermost;
+}
+
+const canOpen = (broker) => estate.brokerSets.length > 0 && estate.brokers[broker].members.length > 1;
+
+function openBox(broker) {
+  const index = closedSets().get(broker);
+  openedSets.push(index);
+  update();
+  say(`Opened ${estate.brokerSets[index].name}`);
+}
+
+function closeBox() {
+  const index = openedSets.pop();
+  update();
+  say(`Closed ${estate.brokerSets[index].name}`);
+}
+
+// Give each broker of the selected finding, path and failure a box of its own.
+function updateOverview() {
+  $("close").hidden = !openedSets.length;
+  $("overview-help").hidden = !estate.brokerSets.length;
+  if (!estate.brokerSets.length) return;
+  if (openedSets.length) $("close").textContent = `Close ${estate.brokerSets[openedSets.at(-1)].name}`;
+  const failed = failing();
+  const ends = ({ tail, head }) => [tail, head];
+  const down = [...new Set([...failed.brokers, ...failed.links.flatMap((link) => ends(estate.links[link]))])];
+  const needed = [
+    ...view.ways.flatMap((way) => [...way.stops, ...(way.ends || [])]),
+    ...(view.pair === null ? [] : ends(estate.pairs[view.pair])),
+    ...(data.findings[view.finding]?.focus || []),
+  ];
+  const single = new Set(estate.boxes.filter(({ members }) => members.length === 1).map(({ members }) => members[0]));
+  const isOpening = !openedSets.length && [...needed, ...down].every((broker) => single.has(broker));
+  const key = isOpening ? "" : [openedSets, needed, failed.brokers, failed.links].join("|");
+  if (key === overviewKey) return;
+  overviewKey = key;
+  stop();
+  sheet = isOpening ? estate : overviewSheet(new Set(down.length > MOST_FAILED ? needed : [...needed, ...down]), failed);
+  draw();
+}
+
+function grouped(items, keyOf) {
+  const groups = new Map();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key).push(item);
+  }
+  return [...groups.values()];
+}
+
+function overviewSheet(alone, failed) {
+  const outermost = closedSets();
+  const [failedBrokers, failedLinks] = [new Set(failed.brokers), new Set(failed.links)];
+  const boxKey = (broker) => (alone.has(broker) || !outermost.has(broker) ? broker : `${outermost.get(broker)} ${failedBrokers.has(broker)}`);
+  const boxes = grouped(estate.brokers.keys(), boxKey).map((members, number) =>
+    ({ members, number, within: members.length > 1 ? estate.brokerSets[outermost.get(members[0])] : null }));
+  const boxOf = new Map(boxes.flatMap((shape) => shape.members.map((member) => [member, shape])));
+  const endsOf = (link) => [boxOf.get(estate.links[link].tail), boxOf.get(estate.links[link].head)];
+  const lines = grouped(estate.links.keys(), (link) => {
+    const { one_way: isOneWay, kind } = estate.links[link];
+    const numbers = endsOf(link).map(({ number }) => number);
+    return endsOf(link).some(({ within }) => within) ? [isOneWay ? numbers : numbers.sort(), isOneWay, kind, failedLinks.has(link)].join() : link;
+  }).map((members) => ({ members, ends: endsOf(members[0]) }));
+  const loops = lines.filter(({ members, ends }) => ends[0] === ends[1] && estate.links[members[0]].kind !== "standby");
+  for (const shape of boxes) {
+    const inside = loops.filter(({ ends }) => ends[0] === shape).flatMap(({ members }) => members);
+    Object.assign(shape, sized(boxTexts(shape, inside), 22, 12));
+  }
+  const height = placeInRows(boxes);
+  for (const shape of boxes) shape.label = placedTexts(shape);
+  return { ...estate, width: ROW.width, height, boxes, connectors: connectorsOf(lines, boxes, height), sites: [] };
+}
+
+// -- labels ---------------------------------------------------------------------------------------------------------
+
+// Return how many of some links each broker of a box has.
+function degreesOf({ members }, someLinks) {
+  const degrees = new Map(members.map((member) => [member, 0]));
+  for (const link of someLinks) {
+    for (const end of [estate.links[link].tail, estate.links[link].head]) if (degrees.has(end)) degrees.set(end, degrees.get(end) + 1);
+  }
+  return [...degrees.values()];
+}
+
+function linkRange(degrees) {
+  const distinct = new Set(degrees);
+  const [least, most] = [Math.min(...distinct), Math.max(...distinct)];
+  return least === most ? counted(most, "link") : `${least.toLocaleString("en")}–${most.toLocaleString("en")} links`;
+}
+
+function boxTexts(shape, inside) {
+  const { members, within } = shape;
+  if (!within) return [brokerName(members[0])];
+  const share = members.length < within.members.length ? `${members.length.toLocaleString("en")} of ` : "";
+  const texts = [within.name, share + counted(within.members.length, estate.noun.singular, estate.noun.plural)];
+  return inside.length ? [...texts, `${linkRange(degreesOf(shape, inside))} each inside`] : texts;
+}
+
+function lineTexts({ members, ends }) {
+  const { filters, latency, kind } = estate.links[members[0]];
+  if (kind === "standby") return [];
+  const sets = ends.filter(({ within }) => within).sort((first, second) => second.members.length - first.members.length);
+  if (!sets.length) return [listed(filters, 1), latency].filter(Boolean);
+  const whole = sets.find((shape) => degreesOf(shape, members).every(Boolean));
+  if (!whole && sets.length === 1) return [counted(members.length, "link")];
+  const shape = whole || sets[0];
+  const degrees = degreesOf(shape, members).filter(Boolean);
+  const share = whole ? "" : ` (${degrees.length.toLocaleString("en")} of ${shape.members.length.toLocaleString("en")})`;
+  const noun = sets[0].within.noun === sets[1]?.within.noun ? shape.within.name : shape.within.noun;
+  return [`${linkRange(degrees)} per ${noun}${share}`];
+}
+
+function sized(fullTexts, padX, padY) {
+  const texts = fullTexts.map((text) => (text.length > 44 ? `${text.slice(0, 21)}…${text.slice(-22)}` : text));
+  return { texts, width: Math.max(...texts.map((text) => text.length)) * LETTER.width + padX, height: texts.length * LETTER.height + padY };
+}
+
+const placedTexts = ({ texts, x, y }) => texts.map((text, row) => [text, x, y + (row - (texts.length - 1) / 2) * LETTER.height, text.length * LETTER.width, false]);
+
+// -- positions ------------------------------------------------------------------------------------------------------
+
+// Return the tier of each broker: the number of links between its entry and the first entry.
+function tiersOf() {
+  const entryOf = [...estate.brokers.keys()];
+  for (const { members, parent } of estate.brokerSets) if (parent < 0) for (const member of members) entryOf[member] = members[0];
+  const neighbours = new Map(entryOf.map((entry) => [entry, new Set()]));
+  for (const { tail, head } of estate.links) {
+    neighbours.get(entryOf[tail]).add(entryOf[head]);
+    neighbours.get(entryOf[head]).add(entryOf[tail]);
+  }
+  const tiers = new Map();
+  for (const first of neighbours.keys()) {
+    if (tiers.has(first)) continue;
+    tiers.set(first, 0);
+    const queue = [first];
+    for (const entry of queue) {
+      const reached = [...neighbours.get(entry)].filter((next) => !tiers.has(next));
+      for (const next of reached) tiers.set(next, tiers.get(entry) + 1);
+      queue.push(...reached);
+    }
+  }
+  return entryOf.map((entry) => tiers.get(entry));
+}
+
+// Place each tier below the previous one, in as many rows as it needs. Return the total height.
+function placeInRows(boxes) {
+  estate.tiers ??= tiersOf();
+  const tierOf = ({ members }) => estate.tiers[members[0]];
+  const room = (row) => row.reduce((left, shape) => left - shape.width - ROW.gap, ROW.width - ROW.margin);
+  let top = 2 * ROW.margin;
+  for (const tier of grouped([...boxes].sort((first, second) => tierOf(first) - tierOf(second)), tierOf)) {
+    const rows = [[]];
+    for (const shape of tier) {
+      if (room([...rows.at(-1), shape]) < 0) rows.push([]);
+      rows.at(-1).push(shape);
+    }
+    for (const row of rows) {
+      const height = Math.max(...row.map((shape) => shape.height));
+      const gap = ROW.gap + room(row) / row.length;
+      let left = (ROW.margin + gap) / 2;
+      for (const shape of row) {
+        Object.assign(shape, { x: left + shape.width / 2, y: top + height / 2 });
+        left += shape.width + gap;
+      }
+      top += height + ROW.gap;
+    }
+    top += ROW.tierGap;
+  }
+  return top - ROW.tierGap + ROW.margin;
+}
+
+const overlaps = (first, second) => 2 * Math.abs(first.x - second.x) < first.width + second.width + 8 && 2 * Math.abs(first.y - second.y) < first.height + second.height + 8;
+
+// Return the point at which a line from the centre of a box towards a target leaves the box.
+function borderPoint({ x, y, width, height }, target) {
+  const share = 1 / Math.max(2 * Math.abs(target.x - x) / width, 2 * Math.abs(target.y - y) / height, 1);
+  return { x: x + (target.x - x) * share, y: y + (target.y - y) * share };
+}
+
+// Return the path between two boxes, and its points at `SHARES`. A bend means the same side in both directions.
+function curveOf([tail, head], bend) {
+  const sideways = Math.sign(head.number - tail.number) * bend / Math.hypot(head.x - tail.x, head.y - tail.y);
+  const control = { x: (tail.x + head.x) / 2 + (head.y - tail.y) * sideways, y: (tail.y + head.y) / 2 - (head.x - tail.x) * sideways };
+  const [start, end] = [borderPoint(tail, control), borderPoint(head, control)];
+  const along = (share, axis) => (1 - share) ** 2 * start[axis] + 2 * share * (1 - share) * control[axis] + share ** 2 * end[axis];
+  const points = SHARES.map((share) => ({ x: along(share, "x"), y: along(share, "y"), width: 0, height: 0 }));
+  return { bend, points, path: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}` };
+}
+
+const isOutside = (area, height) => area.width > 2 * Math.min(area.x, ROW.width - area.x) || area.height > 2 * Math.min(area.y, height - area.y);
+
+// Return a curve for each line that avoids the most boxes, and differs from its parallel lines.
+function curvesOf(lines, boxes, height) {
+  const usedBends = new Set();
+  return lines.map(({ ends }) => {
+    const [tail, head] = ends;
+    if (tail === head) return { points: [], path: `M${tail.x + tail.width / 2 - 12} ${tail.y - tail.height / 2}a12 12 0 1 1 12 12` };
+    const bendKey = (bend) => `${[tail.number, head.number].sort()} ${bend}`;
+    const isHidden = (point) => isOutside(point, height) || boxes.some((shape) => overlaps(shape, point) && !ends.includes(shape));
+    let best = null;
+    for (const bend of BENDS) {
+      const curve = curveOf(ends, bend);
+      curve.cost = usedBends.has(bendKey(bend)) ? Infinity : curve.points.filter(isHidden).length + Math.abs(bend) / 100;
+      if (!best || curve.cost < best.cost) best = curve;
+      if (best.cost < 1) break;
+    }
+    usedBends.add(bendKey(best.bend));
+    return best;
+  });
+}
+
+// Label each line that has room. Those lines come last, so that no other hides a label.
+function connectorsOf(lines, boxes, height) {
+  const taken = [...boxes];
+  const curves = curvesOf(lines, boxes, height);
+  return lines.map(({ members, ends }, number) => {
+    const { path, points } = curves[number];
+    const label = sized(lineTexts({ members, ends }), 8, 4);
+    const areas = label.texts.length ? points.map((point) => ({ ...point, ...label })) : [];
+    const free = areas.filter((candidate) => !isOutside(candidate, height) && !taken.some((other) => overlaps(other, candidate)));
+    const isClear = (candidate) => curves.every((curve, other) => other === number || !curve.points.some((point) => overlaps(point, candidate)));
+    const area = free.find(isClear) || (lines.length <= FEW_LINES && free[0]);
+    if (!area) return { members, path, label: [] };
+    taken.push(area);
+    return { members, path, label: placedTexts(area), frame: [area.x - area.width / 2, area.y - area.height / 2, area.width, area.height] };
+  }).sort((first, second) => first.label.length - second.label.length);
+}
