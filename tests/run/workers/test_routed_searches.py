@@ -15,7 +15,7 @@ import yaml
 
 from momlint.analysers.routed import analyser
 from momlint.analysers.routed.budgets.longest import Choices
-from momlint.analysers.routed.graph import cutsets, stubs
+from momlint.analysers.routed.graph import cutsets
 from momlint.analysers.routed.graph.witnesses import GraphWitnesses
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import witnessed
@@ -103,7 +103,6 @@ def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
     has_limits = rng.random() < 0.5
     if has_limits:
         monkeypatch.setattr(cutsets, "MAX_WORK", int(2 ** rng.uniform(6, 13)))
-        monkeypatch.setattr(stubs, "MAX_FAILURES", rng.randint(1, 100))
         monkeypatch.setattr(implied, "MAX_IMPLIED", rng.choice([10, 40, 20_000]))
     options = Options(engine=rng.choice(["auto", "auto", "graph", "graph", "smt"]))
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.graph import cutsets, stubs
+from momlint.analysers.routed.graph import cutsets
 from momlint.analysers.routed.graph.arrivals import failing_walks
 from momlint.analysers.routed.overlay.arcs import separated
 from momlint.analysers.routed.overlay.form import Overlay
@@ -52,14 +52,10 @@ class GraphEngine:
 
     def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | QueryUndecided:
         """Return the single points of failure among the given links, brokers and groups."""
-        if overlay.transit is not None:
-            return stubs.survey(overlay, elements, asked)
         return cutsets.survey(overlay, elements, asked)
 
     def smallest(self, overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1) -> CutAnswer:
         """Return the smallest tolerated failure that disconnects a required broker pair, within the work limit."""
-        if overlay.transit is not None:
-            return stubs.smallest(overlay, elements, promise, at_least, self._spread)
         return cutsets.smallest(overlay, elements, promise, at_least, spread=self._spread)
 
 

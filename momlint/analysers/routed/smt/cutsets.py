@@ -1,7 +1,7 @@
 """Find the failures that disconnect required broker pairs, with failures encoded as SMT variables.
 
-`survey` checks connectivity (``cut.smt2.j2``) with one colour per failed element. `smallest` limits the number of true
-failure variables (``failures.smt2.j2``). One query decides all failures of a size, and a few more find the
+`survey` checks connectivity (``cut.smt2.j2``) with one colour per failed element. `first_failure` limits the number of
+true failure variables (``failures.smt2.j2``). One query decides all failures of a size, and a few more find the
 lexicographically first.
 
 A *colour* is a failure scenario.
@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, TypeAlias
 import numpy as np
 
 from momlint.analysers.routed.overlay.elements import Elements, Split, with_failures
-from momlint.analysers.routed.questions.failures import Cut, Smallest, Survey, Tolerated
+from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.analysers.routed.questions.question import QueryUndecided, RoutingQuery
 from momlint.analysers.routed.smt.encode import cuts, products
 from momlint.analysers.routed.smt.script_data import CutScript, SourceNodes
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.solving.session import SolverSession
-    from momlint.model.topology.resolved import Tolerate
 
 
 Opener: TypeAlias = "Callable[[CutScript], SolverSession]"
@@ -78,21 +77,30 @@ class FailureScript:
     """The template data for ``failures.smt2.j2``.
 
     - `brokers`: the number of brokers, including the extra source nodes of `starts`.
-    - `symbols`: the failure variables.
     - `mortal`: (broker, the failures that take it down).
     - `arcs`: (symbol for "the tail is up and in the set", head, the link's failures).
     - `needs`: (source symbols, destination symbols). Each source must reach each destination.
     - `counters`: (element kind, its failure variables, the maximum that may be true).
+    - `conditions`: (symbol, the term that it implies).
     """
 
     brokers: int
-    budget: str
-    symbols: list[str]
     mortal: list[tuple[int, list[str]]]
     arcs: list[tuple[str, int, list[str]]]
     needs: list[tuple[list[str], list[str]]]
     counters: list[tuple[str, list[str], int]]
     starts: SourceNodes
+    conditions: Sequence[tuple[str, str]] = ()
+
+    @property
+    def budget(self) -> str:
+        """Describe the numbers of elements that may fail."""
+        return ", ".join(f"{most} {kind}{'s' if most > 1 else ''}" for kind, _, most in self.counters)
+
+    @property
+    def symbols(self) -> list[str]:
+        """Return the failure variables."""
+        return [name for _, symbols, _ in self.counters for name in symbols]
 
     @property
     def need_symbols(self) -> list[str]:
@@ -108,16 +116,7 @@ def script(overlay: Overlay, elements: Elements, split: Split, connected: NDArra
     counters: list[tuple[str, list[str], int]] = [
         (draw.noun, [symbol(elements, element) for element in draw.pool], draw.number) for draw in split if draw.number
     ]
-    # For each link and broker, list the failure variables that take it down.
-    link_failures: list[list[str]] = [[] for _ in range(elements.links)]
-    broker_failures: list[list[str]] = [[] for _ in range(elements.brokers)]
-    for draw in split:
-        for element in draw.pool:
-            links, brokers = elements.kills((element,))
-            for link in links:
-                link_failures[link].append(symbol(elements, element))
-            for broker in brokers:
-                broker_failures[broker].append(symbol(elements, element))
+    link_failures, broker_failures = failure_symbols(elements, split)
     starts = SourceNodes.of(overlay, overlay.pair_source[connected])
     broker_failures += [broker_failures[broker] for _, broker in starts.second]
     # ``b3`` means that node 3 is on the source's side of the cut, and ``a3`` that it is also up.
@@ -131,8 +130,6 @@ def script(overlay: Overlay, elements: Elements, split: Split, connected: NDArra
     ]
     return FailureScript(
         brokers=starts.brokers,
-        budget=", ".join(f"{most} {kind}{'s' if most > 1 else ''}" for kind, _, most in counters),
-        symbols=[name for _, symbols, _ in counters for name in symbols],
         mortal=[(node, failures) for node, failures in enumerate(broker_failures) if failures],
         arcs=arcs,
         needs=[
@@ -144,34 +141,36 @@ def script(overlay: Overlay, elements: Elements, split: Split, connected: NDArra
     )
 
 
+def failure_symbols(elements: Elements, split: Split) -> tuple[list[list[str]], list[list[str]]]:
+    """Return the failure variables that take down each link, and those that take down each broker."""
+    link_failures: list[list[str]] = [[] for _ in range(elements.links)]
+    broker_failures: list[list[str]] = [[] for _ in range(elements.brokers)]
+    for draw in split:
+        for element in draw.pool:
+            links, brokers = elements.kills((element,))
+            for link in links:
+                link_failures[link].append(symbol(elements, element))
+            for broker in brokers:
+                broker_failures[broker].append(symbol(elements, element))
+    return link_failures, broker_failures
+
+
 def symbol(elements: Elements, element: int) -> str:
     """Return an element's failure variable, such as ``link_3``, ``broker_0`` or ``group_1``."""
     return f"{elements.kind(element)}_{elements.index(element)}"
 
 
-def smallest(
+def first_failure(
     overlay: Overlay,
     elements: Elements,
-    promise: Tolerate,
-    at_least: int,
+    split: Split,
     connected: NDArray[np.bool_],
     open_script: ScriptOpener,
-    guess: Sequence[int] = (),
-    at_most: int | None = None,
-) -> Smallest | Tolerated | QueryUndecided:
-    """Return the smallest tolerated failure that disconnects a required broker pair. See `FailureEngine.smallest`."""
-    if not connected.any():
-        return Tolerated()
-    try:
-        for size in range(at_least, (at_most or elements.largest(promise)) + 1):
-            for split in elements.splits(promise, size):
-                failure_script = script(overlay, elements, split, connected)
-                first = _first(elements, failure_script, open_script(failure_script), guess)
-                if first is not None:
-                    return Smallest(first)
-    except GaveUp as reason:
-        return QueryUndecided(str(reason))
-    return Tolerated()
+    guess: Sequence[int],
+) -> tuple[int, ...] | None:
+    """Return the first failure of a split that disconnects a `connected` pair. No smaller failure may do so."""
+    failure_script = script(overlay, elements, split, connected)
+    return _first(elements, failure_script, open_script(failure_script), guess)
 
 
 def _first(

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Self
 import numpy as np
 
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.analysers.routed.questions.failures import CutSearch
+from momlint.analysers.routed.questions.failures import CutSearch, Smallest, Tolerated
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted
 from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.expected import (
@@ -255,7 +255,7 @@ class SmtEngine:
         `guess` is another engine's result. If it is right, the solver needs fewer calls to prove that it is the first.
         With `at_most`, larger failures count as harmless.
         """
-        from momlint.analysers.routed.smt import cutsets
+        from momlint.analysers.routed.smt import cutsets, leaf_cuts
         from momlint.analysers.routed.smt.scripts import failures as render
 
         if self._spread is not None:
@@ -276,7 +276,17 @@ class SmtEngine:
         def choose_from(script: cutsets.FailureScript) -> SolverSession:
             return open_session(self._solver, render(script), limits)
 
-        return cutsets.smallest(overlay, elements, promise, at_least, connected, choose_from, guess, at_most)
+        if not connected.any():
+            return Tolerated()
+        first_failure = cutsets.first_failure if overlay.transit is None else leaf_cuts.first_failure
+        try:
+            for size in range(at_least, (at_most or elements.largest(promise)) + 1):
+                for split in elements.splits(promise, size):
+                    if failed := first_failure(overlay, elements, split, connected, choose_from, guess):
+                        return Smallest(failed)
+        except GaveUp as reason:
+            return QueryUndecided(str(reason))
+        return Tolerated()
 
     def _limits(self) -> SolverLimits:
         deadline = None if self._seconds is None else cpu_seconds() + self._seconds
