@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "spec", "topology"})
 #: The recovery protocol rule, which runs only with ``--protocol``.
 SETTLES: Final = "MOM410"
-#: From this many brokers, it pays to omit the next hops towards twin leaves.
+#: From this many brokers, it pays to compute only the next hops that something needs.
 MANY_BROKERS = 200
 #: The budgets that each rule reads. If it runs out of time, the topics without such a budget stay decided.
 _BUDGET_MEASURES: Final[dict[str, tuple[Measure, ...]]] = {
@@ -129,14 +129,15 @@ class RoutedAnalysis:
 
             is_selective = selects_failures(topology)
             implied, unchecked_failures = failover_failures(topology) if is_selective else implied_failures(topology)
-        twins, unrouted = None, set()
-        may_omit_twins = _reads_only_required_routes(topology, request)
-        if is_selective or may_omit_twins:
+        twins = None
+        if is_selective or _reads_only_required_routes(topology, request):
             from momlint.analysers.routed.budgets.twins import twins_of
 
             twins = twins_of(topology)
-            unrouted = twins.omitted if may_omit_twins else set()
-        overlay, entries = build(topology, needs, implied, unrouted=unrouted)
+        routed = None
+        if len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph"):
+            routed = _budget_destinations(topology) - (set() if twins is None else twins.omitted)
+        overlay, entries = build(topology, needs, implied, routed=routed)
         ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
         if unchecked_failures:
             subject = phrase("whether-survives-failures", count=unchecked_failures)
@@ -347,8 +348,9 @@ class RoutedAnalysis:
     def _add_certificate(self, outcome: Outcome, folder: str, seconds: float) -> None:
         """Add the topology's certificate record to `outcome`, or the reason why it has none."""
         from momlint.analysers.routed.certificate.make import certify
+        from momlint.analysers.routed.overlay.routing import with_routes
 
-        certified = limited(seconds, lambda: certify(self.loaded, self.context.declared_overlay, folder))
+        certified = limited(seconds, lambda: certify(self.loaded, with_routes(self.context.declared_overlay), folder))
         if certified is None:
             file, reason = self.loaded.source.file, _time_limit_reason(self.request)
             outcome.uncertified.append(f"{file}: cannot create the certificate: {reason}; increase `--timeout`")
@@ -417,8 +419,14 @@ def _reads_only_required_routes(topology: Topology, request: Request) -> bool:
         return False
     from momlint.analysers.routed.recovery.implied import always_takes_shortest_paths
 
-    reads_all = topology.colours_declared or topology.specs or request.sections or request.protocol
-    return always_takes_shortest_paths(topology) and not reads_all and request.certificate_folder is None
+    return always_takes_shortest_paths(topology)
+
+
+def _budget_destinations(topology: Topology) -> set[int]:
+    """Return the brokers that may serve the subscribers of a topic with a budget."""
+    budgeted = [topic for topic in topology.topics if topic.has_latency_budget or topic.max_hops is not None]
+    homes = {broker for topic in budgeted for broker in topic.subscribers}
+    return homes.union(*(topology.takeover[home].brokers for home in homes & topology.takeover.keys()))
 
 
 def _needing_each_failure(topology: Topology, *, is_selective: bool) -> list[str]:

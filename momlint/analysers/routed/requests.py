@@ -10,15 +10,15 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypeVar
 
 import numpy as np
 
 from momlint.analysers.interface import EngineChoice
+from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, Smallest, Survey
 from momlint.analysers.routed.questions.question import (
-    Kind,
     QueryProved,
     QueryUndecided,
     Refuted,
@@ -29,8 +29,6 @@ from momlint.analysers.routed.questions.spread import InParts
 from momlint.findings.verdict import Property
 
 if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
     from momlint.analysers.routed.budgets.paths import LongestPaths
     from momlint.analysers.routed.overlay.elements import Elements
@@ -95,17 +93,19 @@ class EngineRequest(ABC, Generic[Answer]):
 
 
 def decide_routing(engine: Any, overlay: Overlay, question: RoutingQuery) -> Verdict:
-    """Run a query on `engine`. A message to a destination outside `Overlay.routed` arrives if a path exists."""
-    if overlay.routed is None or question.kind != "arrive":
+    """Run a query on `engine`. A message that takes only shortest working paths arrives if a path exists."""
+    if overlay.routed is None or question.kind == "connected":
         verdict: Verdict = engine.decide(overlay, question)
         return verdict
-    is_routed = overlay.routed[question.dests]
-    parts: dict[Kind, NDArray[np.bool_]] = {"arrive": is_routed, "connected": ~is_routed}
+    may_meet_failure = not overlay.heals and overlay.changes
+    is_followed = overlay.routed[question.dests] | (may_meet_failure or question.kind != "arrive")
     verdicts = []
-    for kind, pairs in parts.items():
-        if pairs.any():
-            part = RoutingQuery(kind, question.sources[pairs], question.dests[pairs], question.colours)
-            verdicts.append(engine.decide(overlay, part))
+    if is_followed.any():
+        part = replace(question, sources=question.sources[is_followed], dests=question.dests[is_followed])
+        verdicts.append(engine.decide(with_routes(overlay, part.dests, part.sources, part.colours), part))
+    if not is_followed.all():
+        part = RoutingQuery("connected", question.sources[~is_followed], question.dests[~is_followed], question.colours)
+        verdicts.append(engine.decide(overlay, part))
     return _merged_verdict(verdicts)
 
 
@@ -330,7 +330,7 @@ class Specification(EngineRequest["SpecResult"]):
         """Return whether the specification is about a message's path in a small network."""
         from momlint.analysers.routed.smt.specifications import is_small
 
-        return is_small(self.overlay) and self._path_formula() is not None
+        return self.overlay.routed is None and is_small(self.overlay) and self._path_formula() is not None
 
     def _path_formula(self) -> Formula | None:
         from momlint.analysers.temporal.reading import read_spec

@@ -118,7 +118,7 @@ def _faulty(context: CheckContext, request: Request) -> NDArray[np.int64]:
     faulty[facts.table.to[rows]] = True
     faulty[[entry.dest for cause in causes for entry in cause.entries]] = True
     if request.selects("MOM305") and context.without_failure.any():
-        faulty |= longer_routes(context)[0].any(axis=1)
+        faulty[longer_routes(context)[0]] = True
     return np.flatnonzero(faulty)
 
 

@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from momlint.analysers.routed.graph import GraphEngine
 from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData
 from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.overlay.form import Overlay, partial_base
+from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.latency import Timings, timings
 from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult, sweep, undecided_sweep
 from momlint.analysers.routed.overlay.tables import NEVER
@@ -100,16 +100,10 @@ class SharedOverlay:
     @property
     def common(self) -> Common:
         """Return the routing model, wrapped so that each worker receives it only once."""
-        overlay = self.overlay
-        if overlay is not None and overlay.routed is not None:  # Send only the rows that have next hops.
-            overlay = replace(overlay, base=overlay.base[overlay.routed], base_row=overlay.base_row[:0])
-        return Common(self.key, overlay)
+        return Common(self.key, self.overlay)
 
     def bind(self, common: Any) -> None:
         """Restore the routing model after unpickling."""
-        if common is not None and common.routed is not None:
-            base, base_row = partial_base(common.routed, common.base)
-            common = replace(common, base=base, base_row=base_row)
         self.overlay = common
 
     def __getstate__(self) -> tuple[str]:

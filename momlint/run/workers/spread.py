@@ -263,7 +263,7 @@ class Parts:
 
     def sweep(self, kind: SweepKind, timeout: float | None, overlay: Overlay) -> list[SweepResult] | None:
         """Scan the routing tables in blocks of destinations."""
-        size = overlay.base.size + overlay.delta_key.size
+        size = overlay.base_entries + overlay.delta_key.size
         seconds = size * SWEEP_ENTRY
         if seconds < self._least:
             return None

@@ -5,8 +5,9 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import pairwise
+from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,9 +19,14 @@ from momlint.analysers.routed.overlay.detours import longer_entries, walks_throu
 from momlint.analysers.routed.overlay.following import walk as follow
 from momlint.analysers.routed.overlay.form import NO_ROW
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.analysers.routed.overlay.tables import next_hops
+from momlint.analysers.routed.overlay.tables import hops_towards
 from momlint.base.phrasing import arrow, listed, phrase
 from momlint.findings import Draft
+
+#: The next hop of each broker, by destination.
+_NextHops: TypeAlias = Mapping[int, NDArray[np.int32]]
+#: The number of entries that are examined together, if the overlay is partial.
+_BLOCK = 1 << 19
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
@@ -33,16 +39,17 @@ def find(context: CheckContext) -> Iterator[Draft]:
         return
     overlay = context.overlay
     colour = int(np.argmax(context.without_failure))
-    longer, row_of = longer_routes(context)
-    if not longer.any():
+    detoured, longer, row_of = longer_routes(context)
+    if not detoured.size:
         return
     # List each use of a detouring entry by a required pair: the pair's index, and the broker that holds the entry.
-    pair, place = walks_through(overlay, colour, longer, overlay.pair_source, overlay.pair_dest)
-    used_row = row_of[overlay.pair_dest[pair], place]
-    dest_of, loc_of = np.nonzero(longer)
-    entry_row = row_of[dest_of, loc_of]
+    pair, place = walks_through(overlay, colour, longer, detoured, overlay.pair_source, overlay.pair_dest)
+    used_row = row_of[np.searchsorted(detoured, overlay.pair_dest[pair]), place]
+    position, loc_of = np.nonzero(longer)
+    dest_of, entry_row = detoured[position], row_of[position, loc_of]
     columns = Columns(overlay)
     columns.enter(colour)
+    shortest = dict(zip(detoured.tolist(), columns.towards(detoured)[1], strict=True))
     for row in distinct(entry_row).tolist():
         pairs = distinct(pair[used_row == row])
         of_row = entry_row == row
@@ -55,8 +62,8 @@ def find(context: CheckContext) -> Iterator[Draft]:
         witness, walk = context.walk_of(keys)
         affected = context.affected(keys)
         source, dest = walk.brokers[0], walk.brokers[-1]
-        better = _shortest_walk(columns, source, dest)
-        via = int(columns.paths.next[dest, location])
+        better = _shortest_walk(shortest, source, dest)
+        via = int(shortest[dest][location])
         to = context.name(context.row_hop(row)[1])
         names = context.names(dests)
         yield Draft(
@@ -64,7 +71,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
             context.row_place(row),
             phrase("detour", broker=context.name(location), names=listed(names), to=to, via=context.name(via)),
             label=f"the shortest path is {arrow(context.names(better))}",
-            help=_advice(context.name(via), _colour_that_needs_detour(context, columns, location, dests)),
+            help=_advice(context.name(via), _colour_that_needs_detour(context, shortest, location, dests)),
             data={
                 "broker": context.name(location),
                 "via": to,
@@ -79,15 +86,22 @@ def find(context: CheckContext) -> Iterator[Draft]:
         )
 
 
-def longer_routes(context: CheckContext) -> tuple[NDArray[np.bool_], NDArray[np.int32]]:
-    """Return two [destination, broker] matrices for normal operation.
+def longer_routes(context: CheckContext) -> tuple[NDArray[np.int64], NDArray[np.bool_], NDArray[np.int32]]:
+    """Return the destinations that have a detour in normal operation, and two matrices with one row for each.
 
     The first marks the configured entries that take a detour. The second holds the route index of every entry.
     """
-    colour = int(np.argmax(context.without_failure))
-    _, row_of = next_hops(context.overlay, colour)
-    configured = row_of != NO_ROW
-    return longer_entries(context.overlay, colour, np.flatnonzero(configured.any(axis=1))) & configured, row_of
+    overlay, colour = context.overlay, int(np.argmax(context.without_failure))
+    dests = overlay.destinations
+    _, row_of = hops_towards(overlay, colour, dests)
+    longer = row_of != NO_ROW
+    configured = np.flatnonzero(longer.any(axis=1))
+    step = max(1, configured.size if overlay.routed is None else _BLOCK // overlay.n)
+    for first in range(0, configured.size, step):
+        block = configured[first : first + step]
+        longer[block] &= longer_entries(overlay, colour, dests[block])
+    has_detour = longer.any(axis=1)
+    return dests[has_detour], longer[has_detour], row_of[has_detour]
 
 
 def _advice(via: str, needed_in: str | None) -> str:
@@ -97,12 +111,14 @@ def _advice(via: str, needed_in: str | None) -> str:
     return f"{costs}; this path works in scenario `{needed_in}`, and the shorter one fails there"
 
 
-def _colour_that_needs_detour(context: CheckContext, columns: Columns, broker: int, dests: list[int]) -> str | None:
+def _colour_that_needs_detour(context: CheckContext, shortest: _NextHops, broker: int, dests: list[int]) -> str | None:
     """Return the first declared colour that breaks the shortest path from `broker`, but not its configured route."""
     overlay, declared = context.overlay, context.named_colours
+    if not declared:
+        return None
     for dest in dests:
         is_broken = np.zeros(declared, np.bool_)
-        for tail, head in pairwise(_shortest_walk(columns, broker, dest)):
+        for tail, head in pairwise(_shortest_walk(shortest, broker, dest)):
             links = overlay.arc_link[(overlay.arc_tail == tail) & (overlay.arc_head == head)]
             is_broken |= overlay.failed_link[:declared, links].all(axis=1) | overlay.failed_broker[:declared, head]
         for colour in np.flatnonzero(is_broken).tolist():
@@ -112,8 +128,8 @@ def _colour_that_needs_detour(context: CheckContext, columns: Columns, broker: i
     return None
 
 
-def _shortest_walk(columns: Columns, source: int, dest: int) -> list[int]:
+def _shortest_walk(shortest: _NextHops, source: int, dest: int) -> list[int]:
     walk = [source]
     while walk[-1] != dest:
-        walk.append(int(columns.paths.next[dest, walk[-1]]))
+        walk.append(int(shortest[dest][walk[-1]]))
     return walk

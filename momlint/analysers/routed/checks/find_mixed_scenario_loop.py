@@ -8,10 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
+from numpy.typing import NDArray
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData
 from momlint.analysers.routed.overlay.excerpt import SHOWN_LOOPS, LoopSummary
-from momlint.analysers.routed.overlay.sweeps import loops_of
+from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.overlay.subnetworks import Subnetwork, may_relay, subnetworks
+from momlint.analysers.routed.overlay.sweeps import loops_of, sweep
 from momlint.analysers.routed.overlay.transients import MixedLoops, closes
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, counted, phrase
@@ -59,10 +63,29 @@ def find(context: CheckContext) -> Iterator[Draft]:
 def transient_loops(context: CheckContext) -> LoopSummary:
     """Scan the tables for transient loops, and replay those that the finding shows."""
     overlay = context.declared_overlay
-    loops = loops_of(overlay, context.swept("loops", overlay, phrase("whether-mixed-colours-loop")))
+    if overlay.routed is not None:
+        if not overlay.heals and not overlay.delta_key.size:
+            return LoopSummary.joined([])  # No broker changes a next hop.
+        # Only brokers that relay can be on a loop. Each subnetwork repeats them, which pays only if they are few.
+        relays = may_relay(overlay)
+        if 2 * np.count_nonzero(relays) < overlay.n:
+            return LoopSummary.joined([_loops_in(context, part) for part in subnetworks(overlay, relays)])
+        overlay = with_routes(overlay)
+    return _summary(context, loops_of(overlay, context.swept("loops", overlay, phrase("whether-mixed-colours-loop"))))
+
+
+def _loops_in(context: CheckContext, part: Subnetwork) -> LoopSummary:
+    block = DestinationBlock(part.dests.start, part.dests.stop)
+    loops = loops_of(part.overlay, [sweep("loops", part.overlay, block, LinkData(part.overlay))])
+    return _summary(context, loops, part.brokers)
+
+
+def _summary(context: CheckContext, loops: MixedLoops, brokers: NDArray[np.int64] | None = None) -> LoopSummary:
+    """Summarise the loops by colour. `brokers` holds the original ids, if the loops are those of a subnetwork."""
     colours, first, counts = np.unique(loops.colour, return_index=True, return_counts=True)
-    cycles = tuple(replayed(context, loops, index) for index in first[:SHOWN_LOOPS].tolist())
-    return LoopSummary(colours.astype(np.int64), loops.dest[first].astype(np.int64), counts, cycles)
+    cycles = tuple(replayed(context, loops, index, brokers) for index in first[:SHOWN_LOOPS].tolist())
+    dests = loops.dest[first].astype(np.int64) if brokers is None else brokers[loops.dest[first]]
+    return LoopSummary(colours.astype(np.int64), dests, counts, cycles)
 
 
 def has_normal(context: CheckContext) -> bool:
@@ -71,9 +94,14 @@ def has_normal(context: CheckContext) -> bool:
     return context.is_whole(*sections) and (not context.rows_are_recovery or bool(context.without_failure.any()))
 
 
-def replayed(context: CheckContext, loops: MixedLoops, index: int) -> tuple[int, ...]:
+def replayed(
+    context: CheckContext, loops: MixedLoops, index: int, brokers: NDArray[np.int64] | None = None
+) -> tuple[int, ...]:
     """Return the brokers on cycle `index`. Raise `ReplayError` if a hop matches neither routing table."""
     cycle = loops.cycle(index)
-    if not closes(context.declared_overlay, loops, index, cycle):
+    is_closed = closes(loops.overlay, loops, index, cycle)
+    if brokers is not None:
+        cycle = tuple(brokers[list(cycle)].tolist())
+    if not is_closed:
         raise ReplayError(phrase("transient-loop-not-replayed", walk=arrow(context.names(cycle))))
     return cycle

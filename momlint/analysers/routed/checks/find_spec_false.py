@@ -8,15 +8,18 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.query_runner import BEST_UPLINK, UndecidedScope
-from momlint.analysers.temporal.reading import can_check, title
+from momlint.analysers.temporal.reading import can_check, read_spec, title
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, Witness
 from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.temporal.result import SpecTrace
+    from momlint.analysers.temporal.vocabulary import SpecVocabulary
     from momlint.model.topology.resolved import Spec
 
 #: The help spells out the conditions for this many colours.
@@ -37,14 +40,28 @@ def find(context: CheckContext) -> Iterator[Draft]:
         subject = phrase("whether-specifications-hold-on-uplinks")
         context.ask.leave_undecided(subject, phrase("uplinks-not-followed"), UndecidedScope(advice=BEST_UPLINK))
         return
-    names, steps = names_of(topology), moves(context.declared_overlay)
+    names = names_of(topology)
+    overlay = _with_routes_read(context.declared_overlay, names, topology.specs)
+    steps = moves(overlay)
     for spec in topology.specs:
-        result = context.ask.specification(
-            context.declared_overlay, names, spec, phrase("whether-holds", title=title(spec)), steps
-        )
+        result = context.ask.specification(overlay, names, spec, phrase("whether-holds", title=title(spec)), steps)
         if isinstance(result, SpecFalse):
             trace = result.trace
             yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
+
+
+def _with_routes_read(overlay: Overlay, names: SpecVocabulary, specs: Sequence[Spec]) -> Overlay:
+    """Add the next hops towards the destinations that some specifications read."""
+    if overlay.routed is None:
+        return overlay
+    from momlint.analysers.routed.specs.ctl import destinations_read
+
+    dests: set[int] = set()
+    for spec in specs:
+        match read_spec(names, spec.text, spec.logic):
+            case (formula, "overlay"):
+                dests |= destinations_read(names, formula)
+    return with_routes(overlay, sorted(dests))
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:

@@ -18,10 +18,12 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 import numpy as np
 
 from momlint.analysers.routed.diagnosis.repeats import NormalRoutes, repeating
-from momlint.analysers.routed.overlay.arcs import live_arcs
+from momlint.analysers.routed.overlay.arcs import NeighbourHops, live_arcs
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
-from momlint.analysers.routed.overlay.paths import ShortestPaths, solve, towards
+from momlint.analysers.routed.overlay.paths import towards
 from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.overlay.tables import hops_towards
 from momlint.analysers.routed.overlay.towards import Towards
 
 if TYPE_CHECKING:
@@ -69,19 +71,17 @@ class Blamed:
 class Columns:
     """Computes next hops, live hops and distances on demand, for one colour at a time.
 
-    Memory is O(N²) regardless of the number of colours, so callers should iterate colour by colour. Solving all
+    It keeps the paths of only one colour, so callers should iterate colour by colour. Solving all
     destinations together is cheaper than solving each alone. For a few destinations, it uses `Towards`.
     """
 
     def __init__(self, overlay: Overlay) -> None:
         self.overlay = overlay
-        n = overlay.n
-        self.adjacent: NDArray[np.bool_] = np.zeros((n, n), dtype=np.bool_)
-        self.adjacent[overlay.arc_tail, overlay.arc_head] = True
+        self.hops = NeighbourHops.of(overlay)
         self._towards = Towards(overlay)
         self._colour = -1
-        self._live = self.adjacent
-        self._paths: ShortestPaths | None = None
+        #: Whether each of `hops` works. The last value is for brokers that are not neighbours.
+        self._is_live = np.zeros(self.hops.tail.size + 1, np.bool_)
         #: The cache of `towards`: the destinations, their distances and their next hops.
         self._some: tuple[NDArray[np.int64], NDArray[Any], NDArray[np.int32]] | None = None
 
@@ -91,24 +91,8 @@ class Columns:
             return
         overlay = self.overlay
         self._colour = colour
-        self._paths = self._some = None
-        if not (overlay.failed_link[colour].any() or overlay.failed_broker[colour].any()):
-            self._live = self.adjacent
-            return
-        keep = live_arcs(overlay, colour)
-        self._live = np.zeros_like(self.adjacent)
-        self._live[overlay.arc_tail[keep], overlay.arc_head[keep]] = True
-
-    @property
-    def paths(self) -> ShortestPaths:
-        """Return the shortest paths of the current colour."""
-        if self._paths is None:
-            overlay = self.overlay
-            keep = live_arcs(overlay, self._colour)
-            self._paths = solve(
-                overlay.n, overlay.arc_tail[keep], overlay.arc_head[keep], overlay.arc_cost[keep], overlay.transit
-            )
-        return self._paths
+        self._some = None
+        self._is_live[:-1] = np.logical_or.reduceat(live_arcs(overlay, colour), self.hops.start[:-1])
 
     def towards(self, dests: NDArray[np.int64]) -> tuple[NDArray[Any], NDArray[np.int32]]:
         """Return distances and next hops ([D, N] each) towards the sorted `dests` in the current colour.
@@ -142,18 +126,9 @@ class Columns:
         A hop from a broker to itself counts as live.
         """
         overlay = self.overlay
-        next_hops, rows = overlay.base[dests], overlay.base_row[dests]
-        low = overlay.keys.pack(self._colour, 0, 0)
-        first, last = np.searchsorted(overlay.delta_key, (low, low + overlay.keys.cells))
-        dest, loc = overlay.keys.split_cell(overlay.delta_key[first:last] - low)
-        place = np.full(overlay.n, -1)
-        place[dests] = np.arange(dests.size)
-        wanted = np.flatnonzero(place[dest] >= 0)
-        where = place[dest[wanted]], loc[wanted]
-        next_hops[where] = overlay.delta_next[first:last][wanted]
-        rows[where] = overlay.delta_row[first:last][wanted]
+        next_hops, rows = hops_towards(overlay, self._colour, dests)
         at = np.arange(overlay.n)
-        live = (next_hops != NO_HOP) & ((next_hops == at) | self._live[at, next_hops])
+        live = (next_hops != NO_HOP) & ((next_hops == at) | self._is_live[self.hops.index[at, next_hops]])
         return next_hops, rows, live
 
 
@@ -170,6 +145,8 @@ def blame(overlay: Overlay, failing: NDArray[np.int64]) -> list[Blamed]:
     If it loops, the cycle's first entry in broker order that makes no progress is at fault. Any others are its rivals.
     """
     keys = overlay.keys
+    if overlay.routed is not None:
+        overlay = with_routes(overlay, keys.dest_of(failing), keys.loc_of(failing), keys.colour_of(failing))
     columns = Columns(overlay)
     normal, is_repeat = _repeats_of_normal(columns, failing)
     repeating_colours: defaultdict[int, list[int]] = defaultdict(list)
@@ -356,7 +333,7 @@ def _blame_column(columns: Columns, colour: int, dest: int, sources: Iterable[in
             elif next_hops[at] == NO_HOP:
                 culprit_of[at] = entry(at, "missing", "stop", at)
             else:
-                usable_without_failure = columns.adjacent[at, next_hops[at]]
+                usable_without_failure = columns.hops.index[at, next_hops[at]] >= 0
                 culprit_of[at] = entry(at, "failed-hop" if usable_without_failure else "not-neighbour", "stop", at)
         # Go back along the path. The last hop in the wrong direction takes the blame from a missing entry.
         culprit = culprit_of[at]

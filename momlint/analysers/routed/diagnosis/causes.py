@@ -21,7 +21,7 @@ import numpy as np
 
 from momlint.analysers.routed.diagnosis.blame import Blamed, TableEntry, blame
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
-from momlint.analysers.routed.overlay.arcs import unconnected
+from momlint.analysers.routed.overlay.arcs import NeighbourHops, unconnected
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
@@ -116,9 +116,13 @@ class Causes:
         cut = context.cut if len(context.broken) else np.empty(0, np.int64)
         if not context.has_rows and np.isin(context.broken, cut).all():
             return [], set()
+        broken = context.broken
+        if context.overlay.routed is not None:
+            # The other destinations have no configured routes, so their messages fail only without a path.
+            broken = broken[context.overlay.routed[context.overlay.keys.dest_of(broken)]]
         if not self._any_non_neighbour:
-            return blame(context.overlay, np.setdiff1d(context.broken, cut, assume_unique=True)), set()
-        all_blamed = blame(context.overlay, context.broken)
+            return blame(context.overlay, np.setdiff1d(broken, cut, assume_unique=True)), set()
+        all_blamed = blame(context.overlay, broken)
         for blamed in all_blamed:
             if blamed.entry.fault == "not-neighbour" and blamed.entry.hop == NO_HOP:
                 # The overlay omits next hops that are not transit brokers, so read the hop from the route.
@@ -203,12 +207,12 @@ class Causes:
         context = self.context
         if not context.has_rows:
             return
-        n, adjacent = context.overlay.n, self._adjacent
+        n = context.overlay.n
         table = context.recovery_table
         transit = context.overlay.transit
         stub = np.zeros(n, np.bool_) if transit is None else ~transit
         if table is not None:
-            is_unusable = ~adjacent[table.broker, table.via] | (stub[table.via] & (table.via != table.to))
+            is_unusable = (self._hops.index[table.broker, table.via] < 0) | (stub[table.via] & (table.via != table.to))
             is_unusable &= (table.broker != table.via) & (table.broker != table.to)
             wrong = [
                 (row, int(table.broker[row]), int(table.via[row]), int(table.to[row]))
@@ -219,7 +223,7 @@ class Causes:
             for index, route in enumerate(context.topology.table_rows):
                 if route.via == route.location:
                     continue
-                is_linked = adjacent[route.location, route.via]
+                is_linked = self.is_adjacent(route.location, route.via)
                 if is_linked and not stub[route.via]:
                     continue
                 for dest in route.destinations:
@@ -251,25 +255,22 @@ class Causes:
         """Return whether any next hop may be an unlinked or non-transit broker."""
         if self.context.overlay.transit is not None:
             return True
-        overlay, adjacent = self.context.overlay, self._adjacent
-        loc = np.broadcast_to(np.arange(overlay.n), overlay.base.shape)
-        for at, hop in ((loc, overlay.base), (overlay.keys.loc_of(overlay.delta_key), overlay.delta_next)):
+        overlay = self.context.overlay
+        base = overlay.base[overlay.destinations]
+        for at, hop in ((np.arange(overlay.n), base), (overlay.keys.loc_of(overlay.delta_key), overlay.delta_next)):
             is_unusable = (hop != NO_HOP) & (hop != at)
-            is_unusable &= ~adjacent[at, np.maximum(hop, 0)]
+            is_unusable &= self._hops.index[at, np.maximum(hop, 0)] < 0
             if is_unusable.any():
                 return True
         return False
 
     @cached_property
-    def _adjacent(self) -> NDArray[np.bool_]:
-        overlay = self.context.overlay
-        adjacent = np.zeros((overlay.n, overlay.n), dtype=np.bool_)
-        adjacent[overlay.arc_tail, overlay.arc_head] = True
-        return adjacent
+    def _hops(self) -> NeighbourHops:
+        return NeighbourHops.of(self.context.overlay)
 
     def is_adjacent(self, at: int, to: int) -> bool:
         """Return whether a link leads from broker `at` to broker `to`."""
-        return bool(self._adjacent[at, to])
+        return bool(self._hops.index[at, to] >= 0)
 
     def _rows(self, cause: RoutingCause) -> list[int]:
         """Return the indices of a root cause's faulty routes, including all routes over the same broken hop."""
@@ -303,10 +304,12 @@ class Causes:
         Either the broker has no link in that direction, or every hop has a link that no route uses.
         """
         overlay = self.context.overlay
-        linked = self._adjacent[broker] if out else self._adjacent[:, broker]
+        brokers = np.arange(overlay.n)
+        linked = (self._hops.index[broker, brokers] if out else self._hops.index[brokers, broker]) >= 0
         if kind == "not-neighbour":
             return not linked.any()
-        used = overlay.base[:, broker] if out else np.nonzero(overlay.base == broker)[1]
+        base = overlay.base[overlay.destinations]  # Any entry that this lacks uses a link.
+        used = base[:, broker] if out else np.nonzero(base == broker)[1]
         joined = linked.copy()
         joined[distinct(used[used != NO_HOP])] = True
         joined[broker] = False

@@ -8,6 +8,7 @@ without an engine, which confirms the result and gives the path for the report.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal
 
@@ -19,6 +20,7 @@ from momlint.analysers.routed.overlay.build import pairs_towards
 from momlint.analysers.routed.overlay.elements import Elements, first_colours, with_failures
 from momlint.analysers.routed.overlay.following import MessagePath, reached_from, walk
 from momlint.analysers.routed.overlay.form import NO_ROW, Overlay
+from momlint.analysers.routed.overlay.keys import marked
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.questions.question import Kind, Refuted, RoutingQuery
@@ -185,12 +187,33 @@ class EngineResults(SourceMap):
 
     @cached_property
     def unused_pairs(self) -> RoutingQuery:
-        """Return the delivery query for the pairs that no topic needs."""
+        """Return the delivery query for the pairs that no topic needs. It may omit pairs that no route can break."""
         overlay = self.overlay
-        source, dest = pairs_towards(overlay.n, self.dests)
-        unused = ~among(overlay.keys.pair(source, dest), overlay.keys.pair(overlay.pair_source, overlay.pair_dest))
         colours = np.flatnonzero(self.without_failure).astype(np.int32) if self.keeps else self.all_colours
+        if overlay.routed is None:
+            source, dest = pairs_towards(overlay.n, self.dests)
+        else:
+            source, dest = self._pairs_at_risk(colours)
+        unused = ~among(overlay.keys.pair(source, dest), overlay.keys.pair(overlay.pair_source, overlay.pair_dest))
         return RoutingQuery("arrive", source[unused], dest[unused], colours)
+
+    def _pairs_at_risk(self, colours: NDArray[np.int32]) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
+        """Return the sources and destinations whose messages a static route may lose, in a partial overlay.
+
+        A message keeps a path until it meets a static route. From there, it shares the fate of that broker's own
+        message. Other sources therefore matter only if a transit broker loses its own message although it has a path.
+        """
+        overlay, dests = self.overlay, self.overlay.destinations
+        is_at_risk = overlay.base_row[dests] != NO_ROW
+        row, source = marked(is_at_risk if overlay.transit is None else is_at_risk & overlay.transit)
+        query = RoutingQuery("arrive", source.astype(np.int32), dests[row].astype(np.int32), colours)
+        subject = phrase("whether-unused-routes-arrive")
+        if (lost := self.refuted(query, subject)).size:
+            lost = without(lost, self.refuted(replace(query, kind="connected"), subject))
+        is_at_risk[np.searchsorted(dests, distinct(overlay.keys.dest_of(lost)))] = True
+        is_at_risk[np.arange(dests.size), dests] = False
+        source, row = np.nonzero(is_at_risk.T)
+        return source.astype(np.int32), dests[row].astype(np.int32)
 
     @cached_property
     def unused_not_arriving(self) -> NDArray[np.int64]:

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.keys import Keys, Packing, marked
+from momlint.analysers.routed.overlay.keys import Keys, Numbers, Packing, marked
 from momlint.analysers.routed.overlay.leaves import LeafPairs
 from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct, segment_starts
 
@@ -85,8 +85,8 @@ class _SparseIndex:
         self._keys = keys
         self._finder = Finder(pairs)
 
-    def __getitem__(self, ends: tuple[NDArray[np.integer], NDArray[np.integer]]) -> NDArray[np.int32]:
-        pairs = self._keys.pair(*ends)
+    def __getitem__(self, ends: tuple[Numbers, Numbers]) -> NDArray[np.int32]:
+        pairs = np.asarray(self._keys.pair(*ends))
         return self._finder.find(pairs.ravel()).astype(np.int32).reshape(pairs.shape)
 
 
@@ -110,11 +110,16 @@ class NeighbourHops:
         pair = overlay.keys.pair(overlay.arc_tail, overlay.arc_head)
         starts = segment_starts(pair)
         tail, head = overlay.arc_tail[starts], overlay.arc_head[starts]
-        if n * n > _DENSE_CELLS:
-            return cls(tail, head, np.append(starts, pair.size), _SparseIndex(overlay.keys, pair[starts]))
-        index = np.full((n, n), -1, np.int32)
-        index[tail, head] = np.arange(tail.size, dtype=np.int32)
-        return cls(tail, head, np.append(starts, pair.size), index)
+        return cls(tail, head, np.append(starts, pair.size), hop_index(n, tail, head))
+
+
+def hop_index(n: int, tail: NDArray[np.int32], head: NDArray[np.int32]) -> NDArray[np.int32] | _SparseIndex:
+    """Return a table [tail, head] of the position of an arc between two brokers, or -1. The arcs must be sorted."""
+    if n * n > _DENSE_CELLS:
+        return _SparseIndex(Keys(n), Keys(n).pair(tail, head))
+    index = np.full((n, n), -1, np.int32)
+    index[tail, head] = np.arange(tail.size, dtype=np.int32)
+    return index
 
 
 def reach(overlay: Overlay, colour: int) -> NDArray[np.bool_]:

@@ -8,17 +8,22 @@ is its next hop.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay, partial_base
+from momlint.analysers.routed.overlay.arcs import NeighbourHops, failed_arcs, failed_hops
+from momlint.analysers.routed.overlay.following import entries as entries_of
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
 from momlint.analysers.routed.overlay.healing import healed_deltas
-from momlint.analysers.routed.overlay.keys import Keys
+from momlint.analysers.routed.overlay.keys import Keys, marked
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
+from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct
+from momlint.analysers.routed.overlay.routing import with_routes
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
@@ -28,9 +33,9 @@ if TYPE_CHECKING:
 _BLOCK = 1 << 22
 
 
-def build_overlay(topology: Topology) -> Overlay:
+def build_overlay(topology: Topology, routed: Collection[int] | None = None) -> Overlay:
     """Build the `Overlay` of a topology; see `build` for details."""
-    return build(topology)[0]
+    return build(topology, routed=routed)[0]
 
 
 def build(
@@ -38,13 +43,15 @@ def build(
     needs: Needs | None = None,
     beyond: Sequence[tuple[Sequence[int], Sequence[int]]] = (),
     dests: range | None = None,
-    unrouted: Collection[int] = (),
+    routed: Collection[int] | None = None,
 ) -> tuple[Overlay, ExpandedTables | None]:
     """Return the topology's `Overlay` and its expanded recovery tables (None if it has none).
 
     `needs` reuses precomputed required pairs. `beyond` lists failures (links, brokers) to append as extra colours, for
-    topologies without recovery tables. `dests` restricts the required pairs to those destinations. The `unrouted`
-    destinations get no next hops (see `Overlay.routed`).
+    topologies without recovery tables. `dests` restricts the required pairs to those destinations.
+
+    With `routed`, brokers that compute shortest paths give a partial overlay. It has all next hops towards these
+    destinations, the static routes, and the paths of the required pairs that may leave the shortest working paths.
 
     With recovery tables, the base comes from the first colour without failures, or else the first colour. Entries whose
     next hop or route differs become deltas, and a missing entry becomes a delta to `NO_HOP`. ``base_row`` and
@@ -70,14 +77,10 @@ def build(
     transit = None if is_transit.all() else is_transit
 
     entries: ExpandedTables | None = None
-    routed = None
-    if unrouted:
-        routed = np.ones(n, np.bool_)
-        routed[list(unrouted)] = False
-        solved = solve(n, arcs.tail, arcs.head, arcs.cost, transit, np.flatnonzero(routed))
-        base, base_row = partial_base(routed, solved.next)
-        key, hop = healed_deltas(solved, arcs.link, failed_link, failed_broker, np.flatnonzero(routed))
-        delta_row = np.full(key.size, NO_ROW, np.int32)
+    is_computed = topology.protocol == "shortest-path" and topology.recovery_rows is None
+    key, hop, delta_row = np.zeros(0, np.int64), np.zeros(0, np.int32), np.zeros(0, np.int32)
+    if is_computed:
+        base = base_row = np.zeros((0, n), np.int32)
     elif topology.recovery_rows is not None:
         # Import lazily, because most topologies have no recovery tables.
         from momlint.analysers.routed.overlay.super_tables import FileRows, table_of_rows
@@ -89,23 +92,17 @@ def build(
         base, base_row = entries.base, entries.base_row
         key, hop, delta_row = entries.delta_key, entries.delta_next, entries.delta_row
     else:
-        base, base_row = _table_entries(topology)
-        key, hop = np.zeros(0, np.int64), np.zeros(0, np.int32)
-        computed = topology.protocol == "shortest-path"
-        heals = topology.heals and not intact.all()
-        if computed or heals:
+        configured = static_entries(topology)
+        base, base_row = np.full((n, n), NO_HOP, np.int32), np.full((n, n), NO_ROW, np.int32)
+        base[configured.dest, configured.loc] = configured.via
+        base_row[configured.dest, configured.loc] = configured.row
+        if topology.heals and not intact.all():
             solved = solve(n, arcs.tail, arcs.head, arcs.cost, transit)
-            if heals:
-                key, hop = healed_deltas(solved, arcs.link, failed_link, failed_broker)
-            if computed:
-                withdrawn = _withdrawn(topology, arcs, base, base_row, failed_link, failed_broker)
-                key, hop = _with_static_routes(solved, key, hop, base_row, withdrawn)
-                base = np.where(base_row == NO_ROW, solved.next, base)
-            elif heals:
-                key, hop = rebased(solved, key, hop, base, np.flatnonzero(~intact))
-        delta_row = np.full(key.size, NO_ROW, np.int32)
+            key, hop = healed_deltas(solved, arcs.link, failed_link, failed_broker)
+            key, hop = rebased(solved, key, hop, base, np.flatnonzero(~intact))
+            delta_row = np.full(key.size, NO_ROW, np.int32)
 
-    if transit is not None and (topology.table_rows or topology.recovery_rows is not None):
+    if transit is not None and not is_computed:
         base, hop = _without_non_transit_hops(base, key, hop, transit)
     pair_source, pair_dest = _needed_pairs(topology, needs, dests or range(n))
     overlay = Overlay(
@@ -126,9 +123,25 @@ def build(
         pair_source=pair_source,
         pair_dest=pair_dest,
         transit=transit,
-        routed=routed,
+        heals=topology.heals,
     )
+    if is_computed and n:
+        overlay = _with_computed_routes(topology, overlay, routed)
     return overlay, entries
+
+
+def _with_computed_routes(topology: Topology, overlay: Overlay, routed: Collection[int] | None) -> Overlay:
+    """Give an overlay without next hops its shortest paths and static routes. See `build` for `routed`."""
+    overlay = replace(overlay, routed=np.zeros(overlay.n, np.bool_), attached=np.zeros((0, overlay.n), np.bool_))
+    overlay = with_routes(overlay, None if routed is None else list(routed))
+    static = static_entries(topology)
+    if overlay.routed is not None:
+        may_leave = np.full(overlay.n, not overlay.heals and overlay.changes)
+        may_leave[static.dest] = True
+        is_followed = may_leave[overlay.pair_dest]
+        dests = np.concatenate((static.dest, overlay.pair_dest[is_followed]))
+        overlay = with_routes(overlay, dests, np.concatenate((static.loc, overlay.pair_source[is_followed])))
+    return _with_static_routes(topology, overlay, static) if static.dest.size else overlay
 
 
 def failure_masks(
@@ -175,20 +188,25 @@ def arcs_of(links: Sequence[Link]) -> Arcs:
     return Arcs(tail[order], head[order], cost[order], latency[order], link[order])
 
 
-def _table_entries(topology: Topology) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
-    """Return the next hop and route index of each entry in ``routing.tables`` (int32[dest, loc] each)."""
-    n, rows = len(topology.brokers), topology.table_rows
+class StaticEntries(NamedTuple):
+    """The entries of ``routing.tables``, as parallel arrays. `row` is the index of the route that gives each `via`."""
+
+    dest: NDArray[np.int64]
+    loc: NDArray[np.int64]
+    via: NDArray[np.int32]
+    row: NDArray[np.int32]
+
+
+def static_entries(topology: Topology) -> StaticEntries:
+    """Return the entries of ``routing.tables``. Assign them in order, because the route that wins comes last."""
+    rows = topology.table_rows
     dest_counts = np.array([len(row.destinations) for row in rows], np.int64)
     dest = np.fromiter(chain.from_iterable(row.destinations for row in rows), np.int64, int(dest_counts.sum()))
     row = np.repeat(np.arange(len(rows), dtype=np.int32), dest_counts)
     loc = np.array([declared.location for declared in rows], np.int64)[row]
     via = np.array([declared.via for declared in rows], np.int32)[row]
-    kept = np.flatnonzero(loc != dest)[::-1]  # reversed, so that the first route wins
-    base = np.full((n, n), NO_HOP, np.int32)
-    base_row = np.full((n, n), NO_ROW, np.int32)
-    base[dest[kept], loc[kept]] = via[kept]
-    base_row[dest[kept], loc[kept]] = row[kept]
-    return base, base_row
+    kept = np.flatnonzero(loc != dest)[::-1]
+    return StaticEntries(dest[kept], loc[kept], via[kept], row[kept])
 
 
 def _without_non_transit_hops(
@@ -206,55 +224,37 @@ def _without_non_transit_hops(
     return usable_base, usable_hop
 
 
-def _withdrawn(
-    topology: Topology,
-    arcs: Arcs,
-    base: NDArray[np.int32],
-    base_row: NDArray[np.int32],
-    failed_link: NDArray[np.bool_],
-    failed_broker: NDArray[np.bool_],
-) -> NDArray[np.int64]:
-    """Return the routing entries whose static route is withdrawn after a failure.
+def _with_static_routes(topology: Topology, overlay: Overlay, static: StaticEntries) -> Overlay:
+    """Replace computed next hops by static routes, unless these are withdrawn. This changes the base in place."""
+    overlay.base_row[static.dest, static.loc] = static.row
+    wins = overlay.base_row[static.dest, static.loc] == static.row
+    dest, loc, via, _ = static = StaticEntries._make(values[wins] for values in static)
+    withdrawn = _withdrawn(overlay, static) if topology.withdraws_rows else overlay.delta_key[:0]
+    computed = entries_of(overlay, *overlay.keys.split(withdrawn))
+    if overlay.transit is not None:
+        via = np.where(overlay.transit[via] | (via == dest) | (via == loc), via, np.int32(NO_HOP))
+    overlay.base[dest, loc] = via
+    kept = overlay.base_row[overlay.keys.split(overlay.delta_key)[1:]] == NO_ROW
+    key = np.concatenate((overlay.delta_key[kept], withdrawn))
+    hop = np.concatenate((overlay.delta_next[kept], computed))
+    order = np.argsort(key, kind="stable")
+    return replace(overlay, delta_key=key[order], delta_next=hop[order], delta_row=np.full(key.size, NO_ROW, np.int32))
 
-    Each entry is encoded as ``(colour * n + dest) * n + broker``, in a sorted int64 array.
-    """
-    n = len(topology.brokers)
-    if not topology.withdraws_rows:
-        return np.zeros(0, np.int64)
-    dest, loc = np.nonzero(base_row != NO_ROW)
-    via = base[dest, loc]
-    links_of: dict[tuple[int, int], list[int]] = {}
-    for tail, head, link in zip(arcs.tail.tolist(), arcs.head.tolist(), arcs.link.tolist(), strict=True):
-        links_of.setdefault((tail, head), []).append(link)
+
+def _withdrawn(overlay: Overlay, static: StaticEntries) -> NDArray[np.int64]:
+    """Return the sorted keys of the static entries whose next hop has failed, or has lost all its links from there."""
+    hops = NeighbourHops.of(overlay)
+    hop_of_arc = np.repeat(np.arange(hops.tail.size), np.diff(hops.start))
+    arcs = failed_arcs(
+        overlay.arc_link, overlay.arc_tail, overlay.arc_head, overlay.failed_link, overlay.failed_broker[:0]
+    )
+    by_hop = ValueIndex(hops.index[static.loc, static.via], hops.tail.size), failed_hops(*arcs, hop_of_arc)
+    by_broker = ValueIndex(static.via, overlay.n), marked(overlay.failed_broker)
     keys = []
-    for destination, at, to in zip(dest.tolist(), loc.tolist(), via.tolist(), strict=True):
-        down = failed_broker[:, to].copy()
-        if (at, to) in links_of:
-            down |= failed_link[:, links_of[at, to]].all(axis=1)
-        keys.append(Keys(n).pack(np.flatnonzero(down), destination, at))
-    return np.sort(np.concatenate(keys)).astype(np.int64) if keys else np.zeros(0, np.int64)
-
-
-def _with_static_routes(
-    solved: ShortestPaths,
-    key: NDArray[np.int64],
-    hop: NDArray[np.int32],
-    base_row: NDArray[np.int32],
-    withdrawn: NDArray[np.int64],
-) -> tuple[NDArray[np.int64], NDArray[np.int32]]:
-    """Combine static routes with recomputed next hops. A static route wins unless it is withdrawn."""
-    keys = Keys(solved.n)
-    kept = base_row.ravel()[keys.cell_of(key)] == NO_ROW
-    if withdrawn.size:
-        # A withdrawn route takes the colour's recomputed hop if there is one, and otherwise the normal computed hop.
-        computed = solved.next.ravel()[keys.cell_of(withdrawn)].copy()
-        if key.size:
-            at = np.minimum(np.searchsorted(key, withdrawn), key.size - 1)
-            computed = np.where(key[at] == withdrawn, hop[at], computed)
-        key, hop = np.concatenate((key[kept], withdrawn)), np.concatenate((hop[kept], computed))
-        order = np.argsort(key, kind="stable")
-        return key[order], hop[order]
-    return key[kept], hop[kept]
+    for users, (colour, failed) in (by_hop, by_broker):
+        failure, entry = users.members(failed)
+        keys.append(overlay.keys.pack(colour[failure], static.dest[entry], static.loc[entry]))
+    return distinct(np.concatenate(keys))
 
 
 def rebased(

@@ -11,29 +11,29 @@ from momlint.analysers.routed.overlay.costs import exact_costs
 from momlint.analysers.routed.overlay.following import cheapest_live_arcs, entries
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.paths import are_least, towards
-from momlint.analysers.routed.overlay.tables import next_hops, only_along, sum_along, usable_hops
+from momlint.analysers.routed.overlay.tables import hops_towards, only_along, sum_along
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
 
 def longer_entries(overlay: Overlay, colour: int, dests: NDArray[np.int64]) -> NDArray[np.bool_]:
-    """Return a mask (bool[dest, loc]) of the entries that deliver but are not on a shortest path in `colour`.
+    """Return a mask (bool[len(dests), loc]) of the entries that deliver but leave the shortest paths in `colour`.
 
-    Only the destinations in `dests` are examined. A hop from u to v towards d is on a shortest path exactly when
+    A hop from u to v towards d is on a shortest path exactly when
     ``cost(u, v) + D(v, d) = D(u, d)``; costs are compared exactly (see `momlint.analysers.routed.overlay.costs`).
     """
     n = overlay.n
     live = live_arcs(overlay, colour)
     tail, head = overlay.arc_tail[live], overlay.arc_head[live]
-    hop = only_along(next_hops(overlay, colour)[0][dests], dests, tail, head)
+    hop = only_along(hops_towards(overlay, colour, dests)[0], dests, tail, head)
     costs = exact_costs(n, overlay.arc_cost[live])
     # Parallel arcs are sorted by cost, so the search finds the cheapest.
     moves, step = hop != NO_HOP, np.zeros(hop.shape, costs.whole.dtype)
     pair = overlay.keys.pair
     step[moves] = costs.whole[np.searchsorted(pair(tail, head), pair(np.arange(n), hop)[moves])]
     routed_cost = sum_along(hop, dests, step, costs.infinite)
-    result = np.zeros((n, n), np.bool_)
+    result = np.zeros(hop.shape, np.bool_)
     # Most tables are optimal, and verifying that is faster than computing shortest paths.
     if are_least(tail, head, costs, whole=routed_cost.T, dests=dests, transit=overlay.transit):
         return result
@@ -42,7 +42,7 @@ def longer_entries(overlay: Overlay, colour: int, dests: NDArray[np.int64]) -> N
     )
     row, loc = np.nonzero(moves & (routed_cost < costs.infinite))
     via = hop[row, loc]
-    result[dests[row], loc] = step[row, loc] + least_cost[row, via] > least_cost[row, loc]
+    result[row, loc] = step[row, loc] + least_cost[row, via] > least_cost[row, loc]
     return result
 
 
@@ -64,16 +64,19 @@ def walks_through(
     overlay: Overlay,
     colour: int,
     marked: NDArray[np.bool_],
+    marked_dests: NDArray[np.int64],
     sources: NDArray[np.int32],
     dests: NDArray[np.int32],
 ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
     """Return where the given messages use a marked routing entry, as int64 arrays (pair index, broker).
 
-    `marked` is bool[dest, loc]. An undelivered message is followed for at most n hops.
+    `marked` has one row for each of the sorted `marked_dests`. An undelivered message is followed for at most n hops.
     """
-    hop = usable_hops(overlay, colour)
-    pair_index = np.arange(len(sources))
-    place, goal = sources.astype(np.int64), dests.astype(np.int64)
+    live = live_arcs(overlay, colour)
+    hop, _ = hops_towards(overlay, colour, marked_dests)
+    hop = only_along(hop, marked_dests, overlay.arc_tail[live], overlay.arc_head[live])
+    pair_index = np.flatnonzero(np.isin(dests, marked_dests))
+    place, goal = sources[pair_index].astype(np.int64), np.searchsorted(marked_dests, dests[pair_index])
     pairs: list[NDArray[np.int64]] = [np.empty(0, np.int64)]
     places: list[NDArray[np.int64]] = [np.empty(0, np.int64)]
     for _ in range(overlay.n):

@@ -1,5 +1,7 @@
 """Follow messages through the routing tables, singly to replay a counterexample or in bulk to measure paths.
 
+In a partial overlay, each call computes the entries that it lacks. Call `with_routes` first to share that work.
+
 A *colour* is a failure scenario.
 """
 
@@ -14,7 +16,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.arcs import NeighbourHops
-from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
+from momlint.analysers.routed.overlay.routing import shortest_hops, with_routes
 from momlint.analysers.routed.overlay.tables import NEVER
 
 End = Literal["arrived", "stopped", "looped"]
@@ -37,10 +40,17 @@ class MessagePath:
 
 def entry(overlay: Overlay, colour: int, dest: int, loc: int) -> tuple[int, int]:
     """Return a broker's next hop and route index for a destination and colour, even if the hop is unusable."""
+    return _stored_entry(overlay, colour, dest, loc) or (int(shortest_hops(overlay, colour, dest)[loc]), NO_ROW)
+
+
+def _stored_entry(overlay: Overlay, colour: int, dest: int, loc: int) -> tuple[int, int] | None:
+    """Return the `entry`, or None if a partial overlay lacks it."""
     key = overlay.keys.pack(colour, dest, loc)
     at = bisect_left(overlay.delta_key, key)
     if at < overlay.delta_key.size and overlay.delta_key[at] == key:
         return int(overlay.delta_next[at]), int(overlay.delta_row[at])
+    if not overlay.has_entry(dest, loc):
+        return None
     return int(overlay.base[dest, loc]), int(overlay.base_row[dest, loc])
 
 
@@ -62,8 +72,14 @@ def walk(overlay: Overlay, colour: int, source: int, dest: int) -> MessagePath:
     """Follow one message hop by hop through the routing tables and return its path."""
     brokers, rows = [source], []
     visited = {source}
+    computed = None
     while (loc := brokers[-1]) != dest:
-        hop, row = entry(overlay, colour, dest, loc)
+        if (stored := _stored_entry(overlay, colour, dest, loc)) is not None:
+            hop, row = stored
+        else:
+            if computed is None:
+                computed = shortest_hops(overlay, colour, dest)
+            hop, row = int(computed[loc]), NO_ROW
         rows.append(row)
         if hop != loc and (hop == NO_HOP or live_arc(overlay, colour, loc, hop) is None):
             return MessagePath(tuple(brokers), tuple(rows), "stopped", hop)
@@ -105,6 +121,8 @@ def path_steps(
     colours, dests = colour.astype(np.int64, copy=False), dest.astype(np.int64, copy=False)
     going = np.flatnonzero((source >= 0) & (dests >= 0))
     loc = source[going].astype(np.int64)
+    if overlay.routed is not None:
+        overlay = with_routes(overlay, dests[going], loc, colours[going])
     for step in range(max(overlay.n, 1)):  # a delivered message takes fewer than n hops
         has_arrived = loc == dests[going]
         hops[going[has_arrived]] = step
@@ -132,6 +150,7 @@ def entries(
     overlay: Overlay, colour: NDArray[np.int64], dest: NDArray[np.int64], loc: NDArray[np.int64]
 ) -> NDArray[np.int32]:
     """Return the next hop for each (colour, dest, loc), even if unusable. The arrays must have equal length."""
+    overlay = with_routes(overlay, dest, loc, colour)
     hop = overlay.base[dest, loc]
     if overlay.delta_key.size:
         key = overlay.keys.pack(colour, dest, loc)

@@ -9,8 +9,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from mmap import mmap
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, NoReturn, cast
 
 import numpy as np
 
@@ -51,7 +50,8 @@ class Overlay:
     ``pair_source``    int32[P]  required pairs without repeats, sorted by (source, destination)
     ``pair_dest``      int32[P]
     ``transit``        bool[N]   the broker forwards messages for others; None if all do
-    ``routed``         bool[N]   the destinations that have next hops; None if all have
+    ``routed``         bool[N]   the destinations that have next hops; None if the overlay is complete
+    ``attached``       bool[N,N] the entries that exist for those destinations; None if it is complete
     =================  ========  ==========================================================================
 
     Colour 0 is the first colour; a topology that declares no colours has one, in which nothing has failed.
@@ -59,8 +59,9 @@ class Overlay:
     A broker without transit only sends and receives its own messages. An entry that would forward through it is
     `NO_HOP`, but keeps its route index.
 
-    Only an overlay whose brokers always compute shortest paths has `routed`. The entries for its other destinations
-    mean nothing and take no memory. A message to one of them arrives whenever a path exists.
+    If its brokers compute shortest paths, an overlay may be *partial*. Its three [N,N] tables then have rows only for
+    the `routed` destinations, and `routing.with_routes` adds entries. `heals` says whether the missing entries avoid
+    failures. If they do, a message to an unrouted destination arrives whenever a path exists.
 
     All engines and the replay forward the same way. At ``loc`` ≠ ``dest`` in colour ``c`` the entry is the delta
     if there is one, else the base. Where the entry is `NO_HOP`, or there is no live arc from ``loc`` to it in ``c``
@@ -86,6 +87,19 @@ class Overlay:
     pair_dest: NDArray[np.int32]
     transit: NDArray[np.bool_] | None = None
     routed: NDArray[np.bool_] | None = None
+    attached: NDArray[np.bool_] | None = None
+    heals: bool = True
+
+    @property
+    def destinations(self) -> NDArray[np.int64]:
+        """Return the routed destinations, ascending."""
+        return np.arange(self.n) if self.routed is None else np.flatnonzero(self.routed)
+
+    def has_entry(self, dest: int, loc: int) -> bool:
+        """Return whether the overlay holds an entry. It then also holds all entries on the path from there."""
+        if self.routed is None or self.attached is None:
+            return True
+        return bool(self.routed[dest] and self.attached[dest, loc])
 
     @property
     def base_entries(self) -> int:
@@ -115,13 +129,32 @@ class Overlay:
 
     def without_routes(self) -> Overlay:
         """Return a shallow copy without any next hops, which is small enough to send with each query about paths."""
-        return replace(self.with_deltas(slice(0)), base=self.base[:0], base_row=self.base_row[:0], routed=None)
+        empty = np.zeros((0, self.n), np.int32)
+        return replace(self.with_deltas(slice(0)), base=empty, base_row=empty, routed=None, attached=None)
 
 
-def partial_base(routed: NDArray[np.bool_], rows: NDArray[np.int32]) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
-    """Return ``base`` and ``base_row`` for the computed next hops `rows` (int32[dest, loc]) of some destinations."""
-    shape = routed.size, routed.size
-    # An anonymous map allocates only the pages that are written. `np.zeros` may ask for huge pages.
-    base = np.frombuffer(mmap(-1, routed.size**2 * rows.itemsize), np.int32).reshape(shape)
-    base[routed] = rows
-    return base, np.broadcast_to(np.int32(NO_ROW), shape)
+class _PartialTable:
+    """A [dest, loc] matrix that stores only the rows of some destinations. Any other row raises IndexError."""
+
+    def __init__(self, routed: NDArray[np.bool_], rows: NDArray[Any]) -> None:
+        self._rows = rows
+        self._row_of = np.where(routed, np.cumsum(routed) - 1, len(rows))
+
+    def __getitem__(self, index: Any) -> Any:
+        return self._rows[self._stored(index)]
+
+    def __setitem__(self, index: Any, value: Any) -> None:
+        self._rows[self._stored(index)] = value
+
+    def __array__(self, *_: object, **__: object) -> NoReturn:
+        raise IndexError("a partial overlay lacks the next hops of some destinations")
+
+    def _stored(self, index: Any) -> Any:
+        if isinstance(index, tuple):
+            return self._row_of[index[0]], index[1]
+        return self._row_of[index]
+
+
+def partial_table(routed: NDArray[np.bool_] | None, rows: NDArray[Any]) -> NDArray[Any]:
+    """Return a [dest, loc] table from the `rows` of the `routed` destinations. A partial one supports only indexing."""
+    return rows if routed is None else cast("NDArray[Any]", _PartialTable(routed, rows))

@@ -110,8 +110,13 @@ class _Network:
         self.before = before
         self.head, self.cost = before.head, before.costs.whole
         self.packing = Keys(n)
-        #: The arcs that leave broker b are those from ``out_start[b]`` up to ``out_start[b + 1]``.
-        self.out_start = np.searchsorted(before.tail, np.arange(n + 1))
+        # A stub is a broker that does not forward messages. It is a next hop only if it is the destination.
+        is_last = np.zeros(self.head.size, np.bool_) if before.stub is None else before.stub[self.head]
+        #: Maps a broker to its arcs into transit brokers.
+        self.onward_arcs = ValueIndex(np.where(is_last, -1, before.tail), n)
+        dest, self.last_arc = ValueIndex(np.where(is_last, self.head, -1), n).members(dests)
+        #: The cell that can use each `last_arc`, which leads into a stub. They are sorted.
+        self.last_cell = self.packing.cell(dest, before.tail[self.last_arc])
 
         # The arcs are sorted, so the parallel arcs of a hop form one run.
         pair = self.packing.pair(before.tail, self.head)
@@ -152,6 +157,19 @@ class _Network:
             levels.append(colour_offset + cell)
         return distinct(np.concatenate(levels))
 
+    def _candidates(self, dest: NDArray[np.int64], loc: NDArray[np.int64]) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+        """Return the arcs that some entries may choose, as (entry index, arc) pairs that are sorted by entry."""
+        entry, arc = self.onward_arcs.members(loc)
+        if not self.last_arc.size:
+            return entry, arc
+        cell = self.packing.cell(dest, loc)
+        first = np.searchsorted(self.last_cell, cell)
+        count = np.searchsorted(self.last_cell, cell, "right") - first
+        last_entry = np.repeat(np.arange(cell.size), count)
+        last_arc = self.last_arc[np.repeat(first, count) + ramp(count)]
+        position = np.searchsorted(entry, last_entry)
+        return np.insert(entry, position, last_entry), np.insert(arc, position, last_arc)
+
     def _settle(self, affected: NDArray[np.int64], colours: NDArray[np.intp], dead: NDArray[np.bool_]) -> Healed:
         """Compute new distances and next hops for the routing entries that a failure affects.
 
@@ -163,17 +181,11 @@ class _Network:
         column, loc = self.packing.column_and_loc(affected)
         colour, dest = self.packing.split_column(column)
 
-        # List the candidates for each entry's next hop: one for each arc that leaves its broker. `entry`, `arc`,
-        # `neighbour`, `is_usable`, `neighbour_entry` and `distance_via` have one element per candidate.
-        degree = self.out_start[loc + 1] - self.out_start[loc]
-        entry = np.repeat(np.arange(affected.size), degree)
-        arc = np.repeat(self.out_start[loc], degree) + ramp(degree)
-        first_candidate = np.cumsum(degree) - degree  # Each entry has one, because its broker had a next hop.
+        # `entry`, `arc`, `neighbour`, `is_usable`, `neighbour_entry` and `distance_via` have one element per candidate.
+        entry, arc = self._candidates(dest, loc)
+        first_candidate = segment_starts(entry)  # Each entry has one, because its broker had a next hop.
         is_usable = ~dead[colour[entry], arc]
         neighbour = self.head[arc]
-        if before.stub is not None:
-            # A stub is a broker that does not forward messages. It is a next hop only if it is the destination.
-            is_usable &= ~before.stub[neighbour] | (neighbour == self.dests[dest][entry])
         # Replacing `loc` in a key gives the neighbour's key. Its index is -1 if the failure does not affect it.
         neighbour_entry = Finder(affected).find((affected - loc)[entry] + neighbour)
 

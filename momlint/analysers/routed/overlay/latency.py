@@ -30,6 +30,7 @@ from momlint.analysers.routed.overlay.following import path_steps
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.keys import Packing, marked
 from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, ramp, segment_starts
+from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
 from momlint.model.topology.takeover import Role, Takeovers
@@ -134,6 +135,7 @@ def timings(
     `processing` gives each broker's delay in milliseconds. `takeover` maps a broker to its failover targets; failed
     targets are skipped. Colours in `unknown` are listed as exceptions in which no client has a broker.
     """
+    overlay = with_routes(overlay, dests, sources)
     delays = Delays.of(overlay, processing)
     network = NeighbourHops.of(overlay)
     source, dest = sources.astype(np.int32), dests.astype(np.int32)

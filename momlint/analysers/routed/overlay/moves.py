@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from momlint.analysers.routed.overlay.arcs import hop_index
 from momlint.analysers.routed.overlay.keys import Keys
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.form import Overlay, partial_table
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -47,37 +48,35 @@ class Moves:
 
 
 def moves(overlay: Overlay) -> Moves:
-    """Build the routing model's transition function. A dropped message stays at its broker."""
-    n, colours, keys = overlay.n, overlay.colours, overlay.keys
+    """Build the transition function of the routed destinations. A dropped message stays at its broker."""
+    n, colours, keys, dests = overlay.n, overlay.colours, overlay.keys, overlay.destinations
     # Number the pairs of linked brokers. `number` is -1 for the other pairs.
     pair, first_arc = np.unique(keys.pair(overlay.arc_tail, overlay.arc_head), return_index=True)
-    number = np.full(keys.cells, -1, np.int32)
-    number[pair] = np.arange(pair.size)
+    number = hop_index(n, overlay.arc_tail[first_arc], overlay.arc_head[first_arc])
 
     # In the base, a message stays at its destination and wherever its next hop is missing or unlinked.
-    stay = np.arange(n, dtype=np.int32)
-    loc = np.broadcast_to(stay, (n, n))
-    base = np.where(overlay.base >= 0, overlay.base, loc)
-    base[stay, stay] = stay
-    base = np.where(number[keys.pair(loc, base)] >= 0, base, loc).astype(np.int32)
+    loc, base = np.arange(n, dtype=np.int32), overlay.base[dests]
+    base = np.where(base >= 0, base, loc)
+    base[np.arange(dests.size), dests] = dests
+    base = np.where(number[loc, base] >= 0, base, loc).astype(np.int32)
 
     dead = _dead_pairs(overlay, pair, first_arc)
     stopped, hops = [], []
     # If a base hop has failed, the message stays unless the colour overrides the entry.
-    by_pair = np.argsort(number[keys.pair(loc, base)], axis=None, kind="stable")
-    sorted_pairs = number[keys.pair(loc, base)].ravel()[by_pair]
+    by_pair = np.argsort(number[loc, base], axis=None, kind="stable")
+    sorted_pairs = number[loc, base].ravel()[by_pair].astype(np.int64)
     for colour, which in zip(*np.nonzero(dead), strict=True):
         start, end = np.searchsorted(sorted_pairs, (which, which + 1))
-        cells = by_pair[start:end].astype(np.int64)
-        stopped.append(keys.in_colour(int(colour), cells))
-        hops.append(keys.loc_of(cells).astype(np.int32))
+        row, at = keys.split_cell(by_pair[start:end].astype(np.int64))
+        stopped.append(keys.pack(int(colour), dests[row], at))
+        hops.append(at.astype(np.int32))
     failed = np.concatenate(stopped) if stopped else np.zeros(0, np.int64)
     stays = np.concatenate(hops) if hops else np.zeros(0, np.int32)
 
     # A delta moves the message only over a link that works in its colour.
     colour, dest, at = keys.split(overlay.delta_key)
     hop = np.where(overlay.delta_next >= 0, overlay.delta_next, at)
-    which = number[keys.pair(at, hop)]
+    which = number[at, hop]
     usable = (which >= 0) & ~dead[colour, np.maximum(which, 0)] if pair.size else np.zeros(hop.size, bool)
     hop = np.where(usable & (at != dest), hop, at).astype(np.int32)
 
@@ -85,7 +84,8 @@ def moves(overlay: Overlay) -> Moves:
     key = np.concatenate((overlay.delta_key, failed))
     key, first = np.unique(key, return_index=True)
     hop = np.concatenate((hop, stays))[first]
-    differs = hop != base.ravel()[keys.cell_of(key)] if key.size else np.zeros(0, bool)
+    base = partial_table(overlay.routed, base)
+    differs = hop != base[keys.split(key)[1:]]
     return Moves(n, colours, base, key[differs], hop[differs])
 
 

@@ -11,7 +11,7 @@ from typing import TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.overlay.arcs import live_arcs
+from momlint.analysers.routed.overlay.arcs import hop_index, live_arcs
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.ragged import ValueIndex
 
@@ -37,6 +37,21 @@ def next_hops(overlay: Overlay, colour: int) -> tuple[NDArray[np.int32], NDArray
     return hop, row
 
 
+def hops_towards(
+    overlay: Overlay, colour: int, dests: NDArray[np.int64]
+) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
+    """Return copies of the rows of `next_hops` for some distinct routed destinations."""
+    hop, row = overlay.base[dests], overlay.base_row[dests]
+    begin, end = np.searchsorted(overlay.delta_key, overlay.keys.in_colour(np.array((colour, colour + 1)), 0))
+    _, dest, loc = overlay.keys.split(overlay.delta_key[begin:end])
+    place = np.full(overlay.n, -1)
+    place[dests] = np.arange(dests.size)
+    wanted = np.flatnonzero(place[dest] >= 0)
+    where = place[dest[wanted]], loc[wanted]
+    hop[where], row[where] = overlay.delta_next[begin + wanted], overlay.delta_row[begin + wanted]
+    return hop, row
+
+
 def usable_hops(overlay: Overlay, colour: int) -> NDArray[np.int32]:
     """Return the usable next hops in `colour` (int32[dest, loc]).
 
@@ -55,10 +70,9 @@ def only_along(
 ) -> NDArray[np.int32]:
     """Replace next hops with `NO_HOP` at the destination and where no link exists (int32[len(dests), loc])."""
     n = hop.shape[1]
-    is_linked = np.zeros((n, n + 1), bool)  # the last column is for NO_HOP
-    is_linked[tail, head] = True
-    np.fill_diagonal(is_linked, False)
-    moved = np.where(is_linked[np.arange(n)[None, :], hop], hop, np.int32(NO_HOP))
+    loc = np.arange(n)
+    is_linked = (hop != NO_HOP) & (hop != loc) & (hop_index(n, tail, head)[loc, hop] >= 0)
+    moved = np.where(is_linked, hop, np.int32(NO_HOP))
     moved[np.arange(dests.size), dests] = NO_HOP
     return moved
 

@@ -79,10 +79,12 @@ def _differences(overlay: Overlay, question: RoutingQuery, dests: NDArray[np.int
     failures = links[overlay.arc_link] + brokers[overlay.arc_tail] + brokers[overlay.arc_head]
     if question.kind == "connected":
         return int(failures.sum()) * len(dests)
+    if overlay.routed is not None:
+        dests = dests[overlay.routed[dests]]
     base = overlay.base[dests].astype(np.int64)
     keys = overlay.keys
-    used = np.bincount(keys.pair(np.arange(n), base)[base >= 0], minlength=keys.cells)
-    uses = used[keys.pair(overlay.arc_tail, overlay.arc_head)]
+    used, arcs = np.sort(keys.pair(np.arange(n), base)[base >= 0]), keys.pair(overlay.arc_tail, overlay.arc_head)
+    uses = np.searchsorted(used, arcs, "right") - np.searchsorted(used, arcs)
     colour, dest, _ = keys.split(overlay.delta_key)
     asked_colour = np.zeros(overlay.colours, dtype=bool)
     asked_colour[question.colours] = True

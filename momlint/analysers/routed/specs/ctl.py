@@ -86,6 +86,46 @@ def decide_walks(
     return SpecFalse(search.trace(formula, first))
 
 
+def destinations_read(names: SpecVocabulary, formula: Formula) -> set[int]:
+    """Return the destinations whose next hops may decide a formula."""
+    return {dest for dest, _, _ in _by_destination(names, formula)}
+
+
+def _by_destination(names: SpecVocabulary, formula: Formula) -> Iterator[tuple[int, Formula, Sequence[int]]]:
+    """Yield each destination for which a formula may be false, the simplified formula, and the topics that go there."""
+    for by_topic, topics in _by_topic(names, formula):
+        topics_to: dict[int, list[int]] = {}
+        for topic in topics:
+            dests = range(len(names.brokers)) if topic < 0 else names.topics[topic].subscribers
+            for dest in dests:
+                topics_to.setdefault(dest, []).append(topic)
+        for dest, carried in topics_to.items():
+            by_dest = fold(by_topic, partial(_with_dest, dest=dest))
+            if by_dest != TruthValue(value=True):
+                yield dest, by_dest, carried
+
+
+def _by_topic(names: SpecVocabulary, formula: Formula) -> Iterator[tuple[Formula, Sequence[int]]]:
+    """Group the topics that a formula treats alike, and yield the formula simplified for each group.
+
+    The group is (-1,) if the formula mentions no topic.
+    """
+    sets = [atom.values for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == "topic"]
+    if not sets:
+        yield formula, (-1,)
+        return
+    for members in _classes(len(names.topics), sets):
+        yield fold(formula, partial(_known, variable="topic", value=members[0])), members
+
+
+def _with_dest(atom: Atom, dest: int) -> Atom:
+    """Substitute the destination into an atom."""
+    if isinstance(atom, Same) and "dest" in (atom.left, atom.right):
+        other = atom.left if atom.right == "dest" else atom.right
+        return VariableIn(other, frozenset({dest}))
+    return _known(atom, "dest", dest)
+
+
 class _Search:
     """Finds the first initial state of the path model in which a formula is false."""
 
@@ -101,66 +141,27 @@ class _Search:
     def first_failing(self, formula: Formula) -> _Valuation | None:
         """Return the first initial state in which the formula is false, or None."""
         first: _Valuation | None = None
-        for by_topic, topics in self._topics(formula):
-            allowed = self._allowed(topics)
-            for dest in range(self.n):
-                if allowed is not None and not allowed[:, dest].any():
+        for dest, by_dest, topics in _by_destination(self.names, formula):
+            may_start = self._sources(topics)
+            for folded, colours in self._colours(by_dest):
+                if folded == TruthValue(value=True):
                     continue
-                by_dest = fold(by_topic, partial(self._with_dest, dest=dest))
-                if by_dest == TruthValue(value=True):
+                key = self._column_failing(folded, dest, colours, may_start)
+                if key is None:
                     continue
-                for folded, colours in self._colours(by_dest):
-                    if folded == TruthValue(value=True):
-                        continue
-                    may_start = np.ones(self.n, bool) if allowed is None else allowed[:, dest]
-                    key = self._column_failing(folded, dest, colours, may_start)
-                    if key is None:
-                        continue
-                    colour, source = key
-                    topic = next(
-                        (candidate_topic for candidate_topic in topics if self._carries(candidate_topic, source, dest)),
-                        -1,
-                    )
-                    candidate = _Valuation(colour, source, dest, topic)
-                    first = candidate if first is None else min(first, candidate)
+                colour, source = key
+                topic = next(topic for topic in topics if self._sources([topic])[source])
+                candidate = _Valuation(colour, source, dest, topic)
+                first = candidate if first is None else min(first, candidate)
         return first
 
-    def _topics(self, formula: Formula) -> Iterator[tuple[Formula, Sequence[int]]]:
-        """Group the topics that a formula treats alike, and yield the formula simplified for each group.
-
-        The group is (-1,) if the formula mentions no topic.
-        """
-        sets = [atom.values for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == "topic"]
-        if not sets:
-            yield formula, (-1,)
-            return
-        for members in _classes(len(self.names.topics), sets):
-            yield fold(formula, partial(_known, variable="topic", value=members[0])), members
-
-    def _carries(self, topic: int, source: int, dest: int) -> bool:
-        """Return whether a topic is published at `source` and subscribed to at `dest`. Topic -1 matches every pair."""
-        if topic < 0:
-            return True
-        ends = self.names.topics[topic]
-        return source in ends.publishers and dest in ends.subscribers
-
-    def _allowed(self, topics: Sequence[int]) -> NDArray[np.bool_] | None:
-        """Return the bool[source, dest] mask of the pairs that carry one of the topics, or None for all pairs."""
-        if topics == (-1,):
-            return None
-        allowed = np.zeros((self.n, self.n), bool)
+    def _sources(self, topics: Sequence[int]) -> NDArray[np.bool_]:
+        """Mark the brokers that publish one of the topics. Each broker publishes topic -1."""
+        may_start = np.full(self.n, topics[0] < 0)
         for topic in topics:
-            ends = self.names.topics[topic]
-            allowed[np.ix_(ends.publishers, ends.subscribers)] = True
-        return allowed
-
-    @staticmethod
-    def _with_dest(atom: Atom, dest: int) -> Atom:
-        """Substitute the destination into an atom."""
-        if isinstance(atom, Same) and "dest" in (atom.left, atom.right):
-            other = atom.left if atom.right == "dest" else atom.right
-            return VariableIn(other, frozenset({dest}))
-        return _known(atom, "dest", dest)
+            if topic >= 0:
+                may_start[list(self.names.topics[topic].publishers)] = True
+        return may_start
 
     def _colours(self, formula: Formula) -> Iterator[tuple[Formula, NDArray[np.int64]]]:
         """Group the colours that a formula treats alike, and yield the formula simplified for each group."""
