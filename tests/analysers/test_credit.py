@@ -14,6 +14,7 @@ from momlint.analysers.bridged.storage import durability
 from momlint.analysers.routed import specs as routed_specs
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.model import BudgetModel
+from momlint.analysers.routed.budgets.search import RouteSearch
 from momlint.analysers.routed.checks import find_hop_budget_exceeded
 from momlint.analysers.routed.graph import GraphEngine
 from momlint.analysers.routed.overlay.latency import Delays
@@ -66,8 +67,9 @@ ROUTED_BUGS = {
     "two failures": (RING + "failures: {tolerate: {links: 2}}\n", (GraphEngine, "smallest", lambda *_: Tolerated())),
     "latency": (
         SOUND.replace(": 100", ": 99").replace("[a, c], ", "[a, c], cost: 2, "),
-        (Delays, "within", lambda *_: 10**6),
+        (RouteSearch, "count_over", lambda *_: 0),
     ),
+    "latency in the overlay": (RING.replace("[d]}", "[c], max_latency_ms: 10}"), (Delays, "within", lambda *_: 10**6)),
     "hops": (
         RING.replace("[d]}", "[d], max_hops: 1}"),
         (find_hop_budget_exceeded, "measure", lambda overlay, colour, *_: np.ones(len(colour), np.int32)),

@@ -123,27 +123,21 @@ class RoutedAnalysis:
         self._silent: set[str] = set()
         needs = Needs.of(len(topology.brokers), topology.topics)
         implied: tuple[FailedElements, ...] = ()
-        unchecked_failures, is_selective = 0, False
+        unchecked_failures = 0
         if topology.colours_declared or topology.tolerate is not None:
             from momlint.analysers.routed.recovery.implied import failover_failures, implied_failures, selects_failures
 
             is_selective = selects_failures(topology)
             implied, unchecked_failures = failover_failures(topology) if is_selective else implied_failures(topology)
-        twins = None
-        if is_selective or _reads_only_required_routes(topology, request):
-            from momlint.analysers.routed.budgets.twins import twins_of
-
-            twins = twins_of(topology)
         routed = None
         if len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph"):
-            routed = _budget_destinations(topology) - (set() if twins is None else twins.omitted)
+            routed = _budget_destinations(topology)
         overlay, entries = build(topology, needs, implied, routed=routed)
         ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
         if unchecked_failures:
             subject = phrase("whether-survives-failures", count=unchecked_failures)
-            ask.leave_too_many(subject, _needing_each_failure(topology, is_selective=is_selective))
+            ask.leave_too_many(subject, _needing_each_failure(topology))
         self.context = CheckContext(topology, overlay, ask, entries, needs)
-        self.context.twins = twins
         if (report := self.context.block_report) is not None:
             ask.undecided += [(phrase("whether-routes-deliver"), reason) for reason in report.lost]
         if request.protocol and request.selects(SETTLES):
@@ -413,33 +407,29 @@ class RoutedAnalysis:
             )
 
 
-def _reads_only_required_routes(topology: Topology, request: Request) -> bool:
-    """Return whether a large topology needs next hops only to deliver its topics and to measure their budgets."""
-    if len(topology.brokers) < MANY_BROKERS or not topology.topics or request.engine not in ("auto", "graph"):
-        return False
-    from momlint.analysers.routed.recovery.implied import always_takes_shortest_paths
-
-    return always_takes_shortest_paths(topology)
-
-
 def _budget_destinations(topology: Topology) -> set[int]:
-    """Return the brokers that may serve the subscribers of a topic with a budget."""
+    """Return the brokers that may serve the subscribers of a budget that the rules measure in the overlay."""
+    from momlint.analysers.routed.recovery.implied import always_computes_paths
+
+    if always_computes_paths(topology):
+        return set()
     budgeted = [topic for topic in topology.topics if topic.has_latency_budget or topic.max_hops is not None]
     homes = {broker for topic in budgeted for broker in topic.subscribers}
     return homes.union(*(topology.takeover[home].brokers for home in homes & topology.takeover.keys()))
 
 
-def _needing_each_failure(topology: Topology, *, is_selective: bool) -> list[str]:
+def _needing_each_failure(topology: Topology) -> list[str]:
     """Return the topics that stay undecided if the tolerated failures are too many to list.
 
     The search for disconnecting failures decides a topic whose clients stay and whose messages take shortest paths.
+    Its budgets select their own failures, unless the topology is incomplete.
     """
     has_other_routes = not topology.heals or topology.protocol != "shortest-path"
     static_dests = {dest for row in topology.table_rows for dest in row.destinations}
     names = []
     for topic in topology.topics:
         may_move = not topology.takeover.keys().isdisjoint((*topic.publishers, *topic.subscribers))
-        has_budget = not is_selective and (topic.max_latency_ms is not None or topic.max_hops is not None)
+        has_budget = bool(topology.incomplete) and (topic.max_latency_ms is not None or topic.max_hops is not None)
         if has_other_routes or may_move or has_budget or not static_dests.isdisjoint(topic.subscribers):
             names.append(topic.name)
     return names

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 from momlint.analysers.routed.accounting import needed_rules
 from momlint.analysers.routed.query_runner import Disagreement
 from momlint.analysers.routed.questions.question import QueryUndecided
-from momlint.analysers.routed.recovery.implied import selects_failures
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted
 
@@ -55,9 +54,11 @@ def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
 
 
 def _budget_reductions(context: CheckContext) -> Iterator[Trusted]:
-    if context.twins is not None and context.twins.omitted:
+    if context.budget_scope is None:
+        return
+    if context.budget_scope.search.twins.is_used:
         yield Trusted.REDUCED_NETWORK
-    if selects_failures(context.topology):
+    if context.budget_scope.search.selects_failures:
         yield Trusted.SELECTED_FAILURES
 
 

@@ -1,28 +1,23 @@
-"""Define the jobs that check latency and hop budgets, in blocks of topics and destinations.
+"""Define the jobs that check latency and hop budgets, in blocks of routes, topics and destinations.
 
 Each unit calls the function that a single process calls for all blocks together. A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, ClassVar, TypeVar
 
-import numpy as np
-from numpy.typing import NDArray
-
-from momlint.analysers.routed.budgets.failures import Failure, Route, route_failures
+from momlint.analysers.routed.budgets.lengths import Aspect, LengthQuery, MeasuredRoutes, RouteLengths, measure_routes
 from momlint.analysers.routed.budgets.longest import LongPath
-from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery
+from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery, Route
 from momlint.analysers.routed.budgets.paths import FoundPaths, LengthWitness, PathQuery, search
-from momlint.analysers.routed.overlay.healing import healed_towards
-from momlint.analysers.routed.questions.spread import HealedRoutes
 from momlint.analysers.routed.smt.budgets import refuted
 from momlint.analysers.solving.limits import GaveUp, SolverLimits
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import Phrase, phrase
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Topology
 from momlint.run.workers.parts import SharedOverlay
 from momlint.run.workers.work import Common, UnitFault, Work
 
@@ -73,79 +68,49 @@ class _OnBudgets(_InBlocks[R]):
 
 
 @dataclass(frozen=True, slots=True)
-class RouteFailures:
-    """The `routes` that a unit has finished. ``chosen[i]`` holds the positions in `failures` of those of route i."""
+class PartLengths:
+    """`MeasuredRoutes` with a checked witness. Lengths may exceed int64, so they travel as JSON."""
 
-    routes: list[Route]
-    failures: list[Failure]
-    chosen: list[NDArray[np.int32]]
+    lengths: Any
+    unfinished: list[Route]
+    reasons: list[Phrase | str]
+    refusal: Phrase | str | None = None
+    unchecked: Phrase | str | None = None
 
-    def by_route(self) -> dict[Route, Collection[Failure]]:
-        """Return the failures of each route."""
-        return {
-            route: [self.failures[position] for position in chosen.tolist()]
-            for route, chosen in zip(self.routes, self.chosen, strict=True)
-        }
+    def measured(self) -> MeasuredRoutes:
+        """Return the original lengths."""
+        lengths = {}
+        for (source, dest), peaks, has_latency, is_complete in self.lengths:
+            lengths[source, dest] = RouteLengths({}, set(has_latency), is_complete)
+            for aspect, (length, (size, split, elements)) in peaks:
+                lengths[source, dest].keep(Aspect(*aspect), length, (size, split, tuple(elements)))
+        witness = LengthWitness(refusal=self.refusal, undecided=self.unchecked)
+        return MeasuredRoutes(lengths, witness, dict(zip(self.unfinished, self.reasons, strict=True)))
 
 
 @dataclass
-class SelectParts(_OnBudgets[RouteFailures]):
-    """Finds the tolerated failures that can change each of the `routes`."""
+class MeasureParts(_OnBudgets[PartLengths]):
+    """Measures the routes of a `query`, and lets the solver check their witness."""
 
-    tolerate: Tolerate
-    routes: Sequence[Route]
-    most: int
-    result_type: ClassVar[type[Any]] = RouteFailures
+    query: LengthQuery
+    result_type: ClassVar[type[Any]] = PartLengths
     sharded_by: ClassVar[str] = "budgeted route"
 
-    def run(self, unit: int) -> RouteFailures:
-        """Search one block of routes."""
-        found = route_failures(self.model, self.tolerate, self.routes[self._block(unit)], self.most)
-        positions: dict[Failure, int] = {}
-        chosen = []
-        for failures in found.values():
-            chosen.append(np.array([positions.setdefault(failure, len(positions)) for failure in failures], np.int32))
-        return RouteFailures([*found], [*positions], chosen)
+    def run(self, unit: int) -> PartLengths:
+        """Measure one block of routes."""
+        measured = measure_routes(self.model, self.query._replace(routes=self.query.routes[self._block(unit)]))
+        witness, unfinished = measured.witness, measured.unfinished
+        if self.query.solver is not None:
+            self.query.solver.check_lengths(witness)
+        rows = []
+        for route, lengths in measured.lengths.items():
+            rows.append((route, [*lengths.peaks.items()], [*lengths.has_latency], lengths.is_complete))
+        return PartLengths(rows, [*unfinished], [*unfinished.values()], witness.refusal, witness.undecided)
 
-    def undecided(self, unit: int, fault: UnitFault) -> RouteFailures:
-        """Return no routes. The search has a size limit, so the caller can afford to repeat them."""
-        return RouteFailures([], [], [])
-
-
-@dataclass(frozen=True, slots=True)
-class HealedBlock:
-    """The next hops that failures change towards a block of destinations, or the reason why they are missing."""
-
-    key: NDArray[np.int64]
-    hop: NDArray[np.int32]
-    undecided: Phrase | str | None = None
-
-
-@dataclass
-class HealParts(_InBlocks[HealedBlock]):
-    """Computes the next hops towards `dests` in each colour."""
-
-    dests: NDArray[np.int64]
-    result_type: ClassVar[type[Any]] = HealedBlock
-    sharded_by: ClassVar[str] = "budgeted destination"
-
-    def run(self, unit: int) -> HealedBlock:
-        """Compute the next hops towards one block of destinations."""
-        return HealedBlock(*healed_towards(self.shared.given(), self.dests[self._block(unit)]))
-
-    def undecided(self, unit: int, fault: UnitFault) -> HealedBlock:
-        """Return the fault's reason."""
-        return HealedBlock(np.zeros(0, np.int64), np.zeros(0, np.int32), self._reason(unit, fault))
-
-    def merged(self, parts: Sequence[HealedBlock]) -> HealedRoutes:
-        """Return the next hops towards all destinations."""
-        unfinished: dict[int, str] = {}
-        for unit, part in enumerate(parts):
-            if part.undecided is not None:
-                unfinished |= dict.fromkeys(self.dests[self._block(unit)].tolist(), part.undecided)
-        key = np.concatenate([part.key for part in parts])
-        order = np.argsort(key, kind="stable")
-        return HealedRoutes(key[order], np.concatenate([part.hop for part in parts])[order], unfinished)
+    def undecided(self, unit: int, fault: UnitFault) -> PartLengths:
+        """Return the fault's reason for each route of the block."""
+        routes = list(self.query.routes[self._block(unit)])
+        return PartLengths([], routes, [self._reason(unit, fault)] * len(routes))
 
 
 @dataclass(frozen=True, slots=True)

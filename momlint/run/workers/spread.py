@@ -7,7 +7,7 @@ routed topology as arrays.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
@@ -17,7 +17,7 @@ from momlint.analysers.routed.overlay.arcs import is_two_way, known_connected
 from momlint.analysers.routed.overlay.columns import blocks
 from momlint.analysers.routed.questions.failures import CutSearch
 from momlint.analysers.routed.questions.question import RoutingQuery
-from momlint.analysers.routed.questions.spread import HealedRoutes, InParts, PartSolver
+from momlint.analysers.routed.questions.spread import InParts, PartSolver
 from momlint.model.topology.takeover import Takeovers
 from momlint.run.workers.expected import path_seconds
 from momlint.run.workers.parts import (
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
     from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
     from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
-    from momlint.analysers.routed.budgets.failures import Failure, Route
+    from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.analysers.routed.overlay.elements import Elements
@@ -54,7 +54,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, FailureEngine, Survey
     from momlint.analysers.routed.questions.question import Verdict
     from momlint.analysers.solving.limits import SolverLimits
-    from momlint.model.topology.resolved import Tolerate, Topology
+    from momlint.model.topology.resolved import Topology
 
 R = TypeVar("R")
 
@@ -69,8 +69,6 @@ PAIR_AND_COLOUR = 0.08e-6
 WITNESS_ARC, WITNESS_TO_GRAPH = 0.1e-6, 2
 #: CPU seconds of a table sweep per routing entry.
 SWEEP_ENTRY = 0.6e-6
-#: CPU seconds to update the next hops after a failure, per routing entry (bench/bench_driver.py).
-HEALED_ENTRY = 0.07e-6
 #: The most blocks of budgets for each worker. Each block has a fixed cost that grows with the colours.
 _BLOCKS_PER_WORKER = 4
 #: Sending the topology and the topic classes costs the driver so much that fewer workers save no time.
@@ -308,30 +306,20 @@ class Parts:
         work = TopicCutParts(engine, search, topics, timeout, min(len(topics), self._part_count(0)))
         return work.merged(self._run(work, timeout * work.units))
 
-    def route_failures(
-        self, model: BudgetModel, tolerate: Tolerate, routes: Sequence[Route], most: int
-    ) -> dict[Route, Collection[Failure]] | None:
-        """Find the failures that can change each budgeted route, in blocks of routes."""
-        from momlint.run.workers.budgets import SelectParts
+    def route_lengths(self, model: BudgetModel, query: LengthQuery) -> MeasuredRoutes | None:
+        """Measure the budgeted routes in blocks."""
+        from momlint.analysers.routed.budgets.lengths import MeasuredRoutes
+        from momlint.run.workers.budgets import MeasureParts
 
-        # The search needs no paths after the last failure.
-        depth = max((case.size for case in tolerate.cases), default=0) - 1
-        seconds = path_seconds(model.is_stub.count(False), len(routes), depth, most)
-        if seconds < self._least or len(routes) < 2:
+        depth = max((case.size for case in query.tolerate.cases), default=0)
+        seconds = path_seconds(model.is_stub.count(False), len(query.routes), depth, query.most)
+        if seconds < self._least or not query.routes:
             return None
         shared, topology = self._shared_model(model, model.overlay)
-        work = SelectParts(shared, self._bounds(len(routes), seconds), topology, tolerate, routes, most)
-        return {route: found for part in self._run(work, seconds) for route, found in part.by_route().items()}
-
-    def healed(self, overlay: Overlay, dests: NDArray[np.int64]) -> HealedRoutes | None:
-        """Compute the next hops in each colour, in blocks of destinations."""
-        from momlint.run.workers.budgets import HealParts
-
-        seconds = overlay.colours * len(dests) * overlay.n * HEALED_ENTRY
-        if seconds < self._least or len(dests) < 2:
-            return None
-        work = HealParts(self._shared_overlay(overlay.without_routes()), self._bounds(len(dests), seconds), dests)
-        return work.merged(self._run(work, seconds))
+        measured = MeasuredRoutes()
+        for part in self._run(MeasureParts(shared, self._bounds(len(query.routes), seconds), topology, query), seconds):
+            measured.add(part.measured())
+        return measured
 
     def longest_paths(self, model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths | None:
         """Search the longest paths of the budgets, in blocks of topics and destinations."""

@@ -15,6 +15,7 @@ import yaml
 
 from momlint.analysers.routed import analyser
 from momlint.analysers.routed.budgets.longest import Choices
+from momlint.analysers.routed.budgets.routing import Router
 from momlint.analysers.routed.graph import cutsets
 from momlint.analysers.routed.graph.witnesses import GraphWitnesses
 from momlint.analysers.routed.recovery import implied
@@ -139,7 +140,7 @@ def test_workers_follow_static_routes_and_recovery_tables(run, monkeypatch, seed
         monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
     runner = Copying(3)
     assert rendered(sharded(runner, Options())) == rendered(lint_files(["t.yaml"], Options()))
-    assert runner.units["PathParts"] or runner.units["SolveBudgetParts"]
+    assert runner.units["MeasureParts"] or runner.units["PathParts"] or runner.units["SolveBudgetParts"]
 
 
 def torus(side, tolerate, topics):
@@ -151,7 +152,8 @@ def torus(side, tolerate, topics):
             links.append({"between": [f"b{row}-{column}", other], "latency_ms": 1 + len(links) % 3})
     brokers = [*(f"b{row}-{column}" for row, column in places), "edge"]
     links += [{"between": ["edge", uplink], "latency_ms": 1} for uplink in ("b0-0", "b0-1")]
-    write({"momlint": 1, "brokers": brokers, "links": links, "topics": topics, "failures": {"tolerate": tolerate}})
+    failures = {"tolerate": tolerate} if tolerate else {}
+    write({"momlint": 1, "brokers": brokers, "links": links, "topics": topics, "failures": failures})
 
 
 NEAR = {"publishers": ["b1-1"], "subscribers": ["b1-2"]}
@@ -179,19 +181,18 @@ def test_a_large_search_for_combined_failures_leaves_only_its_topic_undecided(mo
     assert states(lint_files(["t.yaml"], options))["wide"] == "holds"
 
 
-@pytest.mark.parametrize("job", ["HealParts", "PathParts"])
-def test_a_lost_part_leaves_only_its_budgets_undecided(job):
-    torus(4, {"links": 1}, BUDGETS)
+@pytest.mark.parametrize(("job", "tolerate"), [("MeasureParts", {"links": 1}), ("PathParts", None)])
+def test_a_lost_part_leaves_only_its_budgets_undecided(job, tolerate):
+    torus(4, tolerate, BUDGETS)
     report = sharded(Copying(4, failing=job), Options(engine="graph"))
     assert states(report) == {"near": "undecided", "far": "holds", "plain": "holds"}
 
 
-@pytest.mark.parametrize("job", ["BranchParts", "SelectParts"])
-def test_the_driver_repeats_a_lost_part_of_a_limited_search(job):
+def test_the_driver_repeats_a_lost_part_of_a_limited_search():
     torus(4, {"links": 1, "brokers": 1}, BUDGETS)
-    runner, options = Copying(2, failing=job), Options(engine="graph")
+    runner, options = Copying(2, failing="BranchParts"), Options(engine="graph")
     assert rendered(sharded(runner, options)) == rendered(lint_files(["t.yaml"], options))
-    assert runner.units[job]
+    assert runner.units["BranchParts"]
 
 
 @pytest.mark.parametrize(
@@ -210,11 +211,25 @@ def test_a_time_limit_leaves_only_unfinished_budgets_undecided(monkeypatch, modu
             raise clock.OutOfTime(clock._Clock.running)
         return original(*arguments)
 
-    torus(4, {"links": 1}, BUDGETS)
+    torus(4, None, BUDGETS)
     monkeypatch.setattr(owner, function, expiring)
     report = lint_files(["t.yaml"], Options(engine="graph"))
     assert states(report) == expected
     assert {finding.help for finding in report.findings} == {"increase `--timeout`"}
+
+
+def test_a_route_that_runs_out_of_time_is_still_measured_in_normal_operation(monkeypatch):
+    original = Router.choices
+
+    def expiring(router, source, dest, failed, **options):
+        if source == 0 and any(failed):
+            raise clock.OutOfTime(clock._Clock.running)
+        return original(router, source, dest, failed, **options)
+
+    torus(4, {"links": 1}, BUDGETS | {"late": FAR | {"max_hops": 3}})
+    monkeypatch.setattr(Router, "choices", expiring)
+    report = lint_files(["t.yaml"], Options(engine="graph"))
+    assert states(report) == {"near": "holds", "far": "undecided", "plain": "holds", "late": "fails"}
 
 
 @pytest.mark.slow

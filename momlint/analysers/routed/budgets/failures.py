@@ -1,4 +1,4 @@
-"""Select the tolerated failures that can change a budgeted route, if brokers always compute shortest paths.
+"""Select the tolerated failures that can change a budgeted route, if brokers compute shortest paths after each failure.
 
 Suppose that a → b → d is the only shortest path of a route. A failure that spares a, b, d and the two links leaves it
 so. The search therefore fails each of those five elements in turn, finds the new shortest paths, and repeats that as
@@ -11,87 +11,27 @@ An *element* is a link, broker or shared-risk group (see `Elements`).
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Sequence
-from functools import partial
-from itertools import chain, product, starmap
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from collections.abc import Callable, Iterator
+from itertools import islice
+from typing import TYPE_CHECKING, Final, TypeAlias
 
-from momlint.analysers.routed.budgets.longest import Towards
 from momlint.analysers.routed.budgets.model import BudgetModel, Failed
 from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
-from momlint.model.topology.takeover import server_of
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Tolerate, Topic
+    from momlint.model.topology.resolved import Tolerate
 
 #: The sorted elements that fail together.
 Failure: TypeAlias = tuple[int, ...]
-#: The home brokers of a publisher and a subscriber.
-Route: TypeAlias = tuple[int, int]
-#: Runs `route_failures` in parts, or returns None if the search is too small.
-RouteSearch: TypeAlias = (
-    "Callable[[BudgetModel, Tolerate, Sequence[Route], int], dict[Route, Collection[Failure]] | None]"
-)
 #: The place of a failure in the order of `Elements.failures`: its size, its split, and its elements.
-_Rank: TypeAlias = tuple[int, int, tuple[int, ...]]
-
-
-class SelectedFailures(NamedTuple):
-    """The `failures` that can matter, in the order of `tolerated`, and the names of the topics that need too many."""
-
-    failures: list[FailedElements]
-    incomplete: list[str]
-
-
-def select_failures(
-    model: BudgetModel, tolerate: Tolerate, topics: Sequence[Topic], most: int, on_workers: RouteSearch | None = None
-) -> SelectedFailures:
-    """Return at most `most` failures for the routes of `topics`. They include the state in which nothing fails."""
-    topology = model.topology
-    sizes = len(topology.links), len(topology.brokers)
-    routes = sum(len(topic.publishers) * len(topic.subscribers) for topic in topics)
-    if count_tolerated(*sizes, tolerate, len(topology.groups)) <= min(routes, most):
-        # Nearly every failure lies on some route, so a search would save nothing.
-        return SelectedFailures(list(tolerated(*sizes, tolerate, groups_of(topology))), [])
-    search = FailureSearch(model, tolerate)
-    if on_workers is not None:
-        distinct = {route for topic in topics for route in product(topic.publishers, topic.subscribers)}
-        by_subscriber = sorted(distinct, key=lambda route: route[::-1])
-        search.of_finished_route |= on_workers(model, tolerate, by_subscriber, most) or {}
-    selected: set[Failure] = {()}
-    incomplete = []
-    for topic in topics:
-        added = set()
-        for failure in search.of_topic(topic):
-            if failure not in selected:
-                added.add(failure)
-            if len(selected) + len(added) > most:
-                incomplete.append(topic.name)
-                break
-        else:
-            selected |= added
-    return SelectedFailures(search.in_order(selected), incomplete)
-
-
-def route_failures(
-    model: BudgetModel, tolerate: Tolerate, routes: Sequence[Route], most: int
-) -> dict[Route, Collection[Failure]]:
-    """Search some routes in advance for `select_failures`, until they have more than `most` failures together."""
-    search = FailureSearch(model, tolerate)
-    selected: set[Failure] = set()
-    for failure in chain.from_iterable(starmap(search.of_route, routes)):
-        selected.add(failure)
-        if len(selected) > most:
-            break
-    return search.of_finished_route
+Rank: TypeAlias = tuple[int, int, tuple[int, ...]]
+NO_FAILURE: Final[Rank] = 0, 0, ()
 
 
 class FailureSearch:
     """Branches on the elements of a route's shortest paths."""
 
     def __init__(self, model: BudgetModel, tolerate: Tolerate) -> None:
-        self._model = model
         self._tolerate = tolerate
         self._elements = elements = Elements.of(model.topology)
         self._largest = elements.largest(tolerate)
@@ -105,27 +45,28 @@ class FailureSearch:
             for broker in brokers:
                 self._stopping_broker[broker].append(element)
         self._splits: dict[int, list[list[tuple[int, frozenset[int]]]]] = {}
-        self._ranks: dict[Failure, _Rank | None] = {}
-        self._towards: dict[int, Towards] = {}
-        self.of_finished_route: dict[Route, Collection[Failure]] = {}
+        self._ranks: dict[Failure, Rank | None] = {}
+        self._failed: dict[tuple[int, ...], Failed] = {}
 
-    def of_topic(self, topic: Topic) -> Iterator[Failure]:
-        """Yield the failures that can change the routes of a topic, perhaps several times."""
-        for route in product(topic.publishers, topic.subscribers):
-            yield from self.of_finished_route.get(route) or self.of_route(*route)
-
-    def of_route(self, publisher: int, subscriber: int) -> Iterator[Failure]:
-        """Yield the failures that can change a route, and then remember them."""
-        found = set()
-        for failure in self._branch(partial(self._on_paths, publisher, subscriber)):
-            found.add(failure)
-            yield failure
-        self.of_finished_route[publisher, subscriber] = found
+    def failed(self, elements: tuple[int, ...]) -> Failed:
+        """Return the links and brokers that some elements take down."""
+        if elements not in self._failed:
+            links, brokers = self._elements.kills(elements)
+            self._failed[elements] = Failed(frozenset(links), frozenset(brokers))
+        return self._failed[elements]
 
     def changing(self, dependencies: Callable[[Failed], Failed]) -> list[Failed]:
         """Return the failures that can change a result, in order. `dependencies` says what it needs after a failure."""
-        failures = self.in_order(set(self._branch(dependencies)))
-        return [Failed(frozenset(links), frozenset(brokers)) for links, brokers in failures]
+        ranks = sorted(filter(None, map(self._rank, self._branch(dependencies))))
+        return list(dict.fromkeys(self.failed(elements) for _, _, elements in ranks))
+
+    def ranks(self, dependencies: Callable[[Failed], Failed], most: int) -> list[Rank] | None:
+        """Like `changing`, but return the ranks, or None if there are more than `most`."""
+        if len(self._ranks) > most:  # Combined failures of many routes would fill the memory.
+            self._ranks.clear()
+            self._failed.clear()
+        failures = list(islice(self._branch(dependencies), most + 1))
+        return None if len(failures) > most else sorted(filter(None, map(self._rank, failures)))
 
     def _branch(self, dependencies: Callable[[Failed], Failed]) -> Iterator[Failure]:
         found: set[Failure] = {()}
@@ -135,25 +76,12 @@ class FailureSearch:
             yield failure
             if len(failure) == self._largest:
                 continue
-            links, brokers = self._elements.kills(failure)
-            needed = dependencies(Failed(frozenset(links), frozenset(brokers)))
+            needed = dependencies(self.failed(failure))
             for element in self._stopping(needed).difference(failure):
                 larger = tuple(sorted((*failure, element)))
                 if larger not in found and self._rank(larger) is not None:
                     found.add(larger)
                     waiting.append(larger)
-
-    def _on_paths(self, publisher: int, subscriber: int, failed: Failed) -> Failed:
-        """Return the links and brokers on the shortest paths of a route after a failure, including its ends."""
-        takeover = self._model.topology.takeover
-        source = server_of(takeover, publisher, "publishers", failed.brokers.__contains__)
-        dest = server_of(takeover, subscriber, "subscribers", failed.brokers.__contains__)
-        if source is None or dest is None:
-            return Failed()
-        if dest not in self._towards:
-            self._towards[dest] = Towards(self._model, dest)
-        choices = self._towards[dest].choices(source, failed, has_failure=any(failed))
-        return Failed(frozenset(choices.links), frozenset((source, dest, *choices.brokers)))
 
     def _stopping(self, needed: Failed) -> set[int]:
         """Return the elements that take down one of some links and brokers."""
@@ -164,7 +92,7 @@ class FailureSearch:
             elements.update(self._stopping_broker[broker])
         return elements
 
-    def _rank(self, failure: Failure) -> _Rank | None:
+    def _rank(self, failure: Failure) -> Rank | None:
         """Return the place of a failure among the tolerated ones, or None if it is not tolerated."""
         if failure not in self._ranks:
             self._ranks[failure] = None
@@ -183,11 +111,3 @@ class FailureSearch:
             for split in self._elements.splits(self._tolerate, size):
                 self._splits[size].append([(draw.number, frozenset(draw.pool)) for draw in split if draw.number])
         return self._splits[size]
-
-    def in_order(self, failures: set[Failure]) -> list[FailedElements]:
-        """Return the distinct sets of links and brokers that some tolerated failures take down."""
-        ordered: dict[FailedElements, None] = {}
-        for _, _, failure in sorted(filter(None, map(self._rank, failures))):
-            links, brokers = self._elements.kills(failure)
-            ordered[FailedElements(tuple(sorted(links)), tuple(sorted(brokers)))] = None
-        return list(ordered)

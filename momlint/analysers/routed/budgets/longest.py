@@ -9,15 +9,16 @@ A *colour* is a failure scenario. A set of colours is a bit mask.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from graphlib import CycleError
-from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, BudgetModel, Failed, Measure, Server
+from momlint.analysers.routed.budgets.trees import PathTree
 from momlint.analysers.routed.overlay.following import entry
 
 if TYPE_CHECKING:
@@ -53,6 +54,42 @@ class Choices:
     path: tuple[Arc, ...] | None = None
     #: The brokers that may choose a next hop which is down or does not accept the message.
     dropping: set[int] = field(default_factory=set)
+
+    @classmethod
+    def of_arcs(cls, source: int, dest: int, arcs: Collection[Arc]) -> Choices:
+        """Return the choices of a message, given the arcs of all its shortest paths."""
+        steps: dict[int, list[Arc]] = {source: [], dest: []}
+        for arc in arcs:
+            steps.setdefault(arc.tail, []).append(arc)
+        choices = cls(source, dest, steps, {arc.link for arc in arcs}, {arc.head for arc in arcs})
+        if len(arcs) == len(steps) - 1:
+            choices.path = choices.own_path()
+        return choices
+
+    def own_path(self) -> tuple[Arc, ...]:
+        """Follow the first next hop and link at each tie, until the message arrives, stops or returns to a broker."""
+        if self.path is not None:
+            return self.path
+        taken: dict[int, Arc] = {}
+        broker = self.source
+        while broker not in taken and (arcs := self.steps[broker]):
+            arc = taken[broker] = min(arcs)
+            broker = arc.head
+        return tuple(taken.values())
+
+    def bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
+        """Return the witness's bound on the paths, or None if none arrives, and add their steps to `rows`.
+
+        Raises `CycleError` if a loop leaves a path without any bound.
+        """
+        bound = self.remaining(measure)
+        for broker, arcs in self.steps.items():
+            # A broker without a bound counts as 0, so the solver refuses it if it leads to a broker with one.
+            own = bound.get(broker, 0)
+            for arc in arcs:
+                if arc.head in bound:
+                    rows.add((own, arc.length(measure), bound[arc.head]))
+        return bound.get(self.source)
 
     def remaining(self, measure: Measure) -> dict[int, int]:
         """Return the longest way to the destination from each broker that has one.
@@ -139,21 +176,10 @@ class Branches:
         return self._longest[measure]
 
     def bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
-        """Return the witness's bound on the paths, or None if none arrives. The first call adds their steps to `rows`.
-
-        Raises `CycleError` if a loop leaves a path without any bound.
-        """
+        """Return the highest `Choices.bound` of the parts. Only the first call adds to `rows`."""
         if measure not in self._bounds:
-            bounds = []
-            for _, choices in self.parts:
-                bound = choices.remaining(measure)
-                for broker, arcs in choices.steps.items():
-                    # A broker without a bound counts as 0, so the solver refuses it if it leads to a broker with one.
-                    own = bound.get(broker, 0)
-                    rows.update((own, arc.length(measure), bound[arc.head]) for arc in arcs if arc.head in bound)
-                if choices.source in bound:
-                    bounds.append(bound[choices.source])
-            self._bounds[measure] = max(bounds, default=None)
+            bounds = [choices.bound(measure, rows) for _, choices in self.parts]
+            self._bounds[measure] = max((bound for bound in bounds if bound is not None), default=None)
         return self._bounds[measure]
 
 
@@ -167,11 +193,10 @@ class RouteCase(NamedTuple):
 
 
 class PathSearch:
-    """The search over the given `colours` of an overlay. It skips the routes of the `omitted` twins."""
+    """The search over the given `colours` of an overlay."""
 
-    def __init__(self, model: BudgetModel, overlay: Overlay, colours: NDArray[np.int32], omitted: Set[int]) -> None:
+    def __init__(self, model: BudgetModel, overlay: Overlay, colours: NDArray[np.int32]) -> None:
         self.model = model
-        self._omitted = omitted
         is_asked = np.zeros(overlay.colours, np.bool_)
         is_asked[colours] = True
         self._colours = _mask(is_asked)
@@ -187,8 +212,7 @@ class PathSearch:
         if self._towards is None or self._towards.dest != subscriber.broker:
             self._known, self._towards = {}, Towards(self.model, subscriber.broker)
         for publisher in self.model.servers(budget, "publishers"):
-            if publisher.broker not in self._omitted:
-                yield from self._cases_of_route(self._towards, budget, publisher, subscriber)
+            yield from self._cases_of_route(self._towards, budget, publisher, subscriber)
 
     def _cases_of_route(
         self, towards: Towards, budget: Budget, publisher: Server, subscriber: Server
@@ -255,7 +279,10 @@ class Towards:
         self.dest = dest
         self._takes_shortest_paths = not model.leaves_shortest_paths(dest)
         self._first_arcs: dict[tuple[int, Failed], list[Arc]] = {}
-        self._distances: dict[Failed, dict[int, int]] = {}
+
+    @cached_property
+    def _tree(self) -> PathTree:
+        return PathTree(self._model, self.dest, is_outward=False)
 
     def choices(self, source: int, failed: Failed, *, has_failure: bool) -> Choices:
         """Follow every choice of a message while `failed` is down. With `has_failure`, other elements may be too."""
@@ -356,21 +383,17 @@ class Towards:
         return arcs
 
     def _find_shortest_arcs(self, broker: int, failed: Failed) -> list[Arc]:
-        if NOTHING_FAILED not in self._distances:
-            self._distances[NOTHING_FAILED] = self._model.distances(self.dest)
-        if failed not in self._distances:
-            self._distances[failed] = self._model.distances_after(failed, self._distances[NOTHING_FAILED])
-        distance = self._distances[failed]
-        shortest: list[Arc] = []
-        least = distance.get(broker)  # A stub has no distance yet.
-        for arc in chain.from_iterable(self._model.hops[broker].values()):
-            if arc.head not in distance:
-                continue
-            cost = arc.cost + distance[arc.head]
-            if (least is None or cost <= least) and not failed.stops(arc):
-                shortest = [*shortest, arc] if cost == least else [arc]
-                least = cost
-        return shortest
+        hops = self._model.hops[broker]
+        if broker == self.dest or not self._model.is_stub[broker]:
+            reach = self._tree.reach(broker, failed)
+            # The order of the neighbours in the file decides which of two equally long paths a finding shows.
+            return [] if reach is None else sorted(reach[1], key=lambda arc: (hops[arc.head][0].link, arc.link))
+        costs: dict[Arc, int] = {}
+        for next_hop, parallel in hops.items():
+            if (reach := self._tree.reach(next_hop, failed)) is not None:
+                costs.update((arc, arc.cost + reach[0]) for arc in parallel if not failed.stops(arc))
+        least = min(costs.values(), default=0)
+        return [arc for arc, cost in costs.items() if cost == least]
 
     def _all_shortest_arcs(self, sources: Sequence[int], failed: Failed) -> list[Arc]:
         arcs: list[Arc] = []

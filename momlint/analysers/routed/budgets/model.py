@@ -11,11 +11,10 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable
 from fractions import Fraction
 from functools import cached_property
-from heapq import heappop, heappush
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from momlint.base.decimals import decimal_of
-from momlint.model.topology.takeover import Role, targets_of
+from momlint.model.topology.takeover import Role, server_of, targets_of
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -23,6 +22,8 @@ if TYPE_CHECKING:
 
 Measure: TypeAlias = Literal["latency", "hops"]
 MEASURES: tuple[Measure, ...] = ("latency", "hops")
+#: The brokers of a publisher and a subscriber.
+Route: TypeAlias = tuple[int, int]
 
 
 class Arc(NamedTuple):
@@ -109,13 +110,20 @@ class BudgetModel:
         #: The parallel arcs of each hop, by tail and then by head.
         self.hops: list[dict[int, list[Arc]]] = [{} for _ in topology.brokers]
         self.arcs_into: list[list[Arc]] = [[] for _ in topology.brokers]
-        self._arcs_of_link: list[list[Arc]] = [[] for _ in topology.links]
+        self.arcs_of_link: list[list[Arc]] = [[] for _ in topology.links]
         for arc in self.arcs:
-            self._arcs_of_link[arc.link].append(arc)
+            self.arcs_of_link[arc.link].append(arc)
             self.hops[arc.tail].setdefault(arc.head, []).append(arc)
             self.arcs_into[arc.head].append(arc)
         self.is_stub = stubs_of(topology)
-        self._transit_arcs_into = [[arc for arc in arcs if not self.is_stub[arc.tail]] for arcs in self.arcs_into]
+        #: The transit brokers that each broker has an arc to, and those that have an arc to it, each with that arc.
+        self.transit_heads: list[list[tuple[int, Arc]]] = [[] for _ in topology.brokers]
+        self.transit_tails: list[list[tuple[int, Arc]]] = [[] for _ in topology.brokers]
+        for arc in self.arcs:
+            if not self.is_stub[arc.head]:
+                self.transit_heads[arc.tail].append((arc.head, arc))
+            if not self.is_stub[arc.tail]:
+                self.transit_tails[arc.head].append((arc.tail, arc))
         self.budgets = list(self._budgets())
         self._servers: dict[tuple[int, Role], list[Server]] = {}
 
@@ -123,11 +131,12 @@ class BudgetModel:
         for index, topic in enumerate(self.topology.topics):
             if topic.has_latency_budget:
                 normal, failure = topic.latency_budget(has_failure=False), topic.latency_budget(has_failure=True)
-                yield Budget(index, "latency", self._in_units(normal), self._in_units(failure))
+                yield Budget(index, "latency", self.in_units(normal), self.in_units(failure))
             if topic.max_hops is not None:
                 yield Budget(index, "hops", topic.max_hops, topic.max_hops)
 
-    def _in_units(self, milliseconds: float | None) -> int | None:
+    def in_units(self, milliseconds: float | None) -> int | None:
+        """Convert a limit to whole delays, rounding down."""
         return None if milliseconds is None else decimal_of(milliseconds) // self.unit
 
     def start(self, measure: Measure, source: int) -> int:
@@ -150,6 +159,14 @@ class BudgetModel:
                 ]
             servers += self._servers[home, role]
         return servers
+
+    def served(self, route: Route, failed: Failed) -> Route | None:
+        """Return the ends of a route after failover, or None if one has no working broker."""
+        if failed.brokers.isdisjoint(route):
+            return route
+        source = server_of(self.topology.takeover, route[0], "publishers", failed.brokers.__contains__)
+        dest = server_of(self.topology.takeover, route[1], "subscribers", failed.brokers.__contains__)
+        return None if source is None or dest is None else (source, dest)
 
     @cached_property
     def by_destination(self) -> dict[int, list[tuple[Budget, Server]]]:
@@ -204,50 +221,10 @@ class BudgetModel:
         hops = {(arc.tail, arc.head, arc.cost) for arc in self.arcs}
         return len({(arc.tail, arc.head, arc.cost, arc.length(measure)) for arc in self.arcs}) > len(hops)
 
-    def distances(self, dest: int) -> dict[int, int]:
-        """Return the cost of the shortest path to `dest` from each broker that has one and is not a stub."""
-        return self._settled({}, [(0, dest)], NOTHING_FAILED)
-
-    def distances_after(self, failed: Failed, normal: dict[int, int]) -> dict[int, int]:
-        """Update the `normal` distances to a working broker. Only the brokers upstream of a failure need a search."""
-        stopped = [arc for link in failed.links for arc in self._arcs_of_link[link]]
-        waiting = [broker for broker in failed.brokers if broker in normal]
-        for arc in stopped:
-            if arc.head in normal and normal.get(arc.tail) == normal[arc.head] + arc.cost:
-                waiting.append(arc.tail)
-        distance, affected = dict(normal), []
-        while waiting:
-            broker = waiting.pop()
-            if broker in distance:
-                cost = distance.pop(broker)
-                affected.append(broker)
-                for arc in self._transit_arcs_into[broker]:
-                    if distance.get(arc.tail) == cost + arc.cost:
-                        waiting.append(arc.tail)
-        offers = []
-        for broker in affected:
-            for next_hop in self.hops[broker].keys() & distance.keys():
-                for arc in self.hops[broker][next_hop]:
-                    if not failed.stops(arc):
-                        offers.append((distance[next_hop] + arc.cost, broker))
-        return self._settled(distance, sorted(offers), failed)
-
-    def _settled(self, distance: dict[int, int], waiting: list[tuple[int, int]], failed: Failed) -> dict[int, int]:
-        """Complete `distance` by Dijkstra's algorithm, from a heap of costs and brokers."""
-        while waiting:
-            cost, broker = heappop(waiting)
-            if broker in distance:
-                continue
-            distance[broker] = cost
-            for arc in self._transit_arcs_into[broker]:
-                if arc.tail not in distance and arc.link not in failed.links and arc.tail not in failed.brokers:
-                    heappush(waiting, (cost + arc.cost, arc.tail))
-        return distance
-
     def arcs_towards(self, dest: int, sources: Collection[int]) -> list[Arc]:
         """Return the arcs that a path from one of `sources` to `dest` could use."""
         heads = [broker for broker, is_stub in enumerate(self.is_stub) if broker == dest or not is_stub]
-        arcs = [arc for head in heads for arc in self._transit_arcs_into[head]]
+        arcs = [arc for head in heads for _, arc in self.transit_tails[head]]
         for source in sources:
             if self.is_stub[source]:
                 for head, parallel in self.hops[source].items():

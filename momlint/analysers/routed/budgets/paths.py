@@ -80,14 +80,13 @@ class FoundPaths:
 
 
 class PathQuery(NamedTuple):
-    """A search in some `colours`, without the `omitted` twins, that may take `seconds`.
+    """A search in some `colours` that may take `seconds`.
 
     It finds the longest paths of the `tied` measures. With a `solver` to check it, it also builds the witness.
     """
 
     subscriptions: Sequence[tuple[Budget, Server]]
     colours: NDArray[np.int32]
-    omitted: Set[int]
     tied: Collection[Measure]
     solver: LengthChecker | None
     seconds: float
@@ -100,7 +99,7 @@ def search(model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths
 
     def search_all() -> Literal[True]:
         nonlocal finished
-        paths = PathSearch(model, overlay, query.colours, query.omitted)
+        paths = PathSearch(model, overlay, query.colours)
         for budget, subscriber in query.subscriptions:
             for case in paths.cases(budget, subscriber):
                 start = model.start(budget.measure, case.source)
@@ -141,9 +140,24 @@ def _add_bound(witness: LengthWitness, budget: Budget, case: RouteCase, start: i
         witness.rows.add((case.limit, start, bound))
 
 
+class LongestPaths(Protocol):
+    """The longest paths of the budgets of a `model`, if brokers may break ties in any way."""
+
+    model: BudgetModel
+
+    @property
+    def found(self) -> FoundPaths:
+        """Return the longest paths. They include one for each budget that only a tie exceeds."""
+        ...
+
+    def witness(self, solver: LengthChecker) -> LengthWitness:
+        """Return the witness of all budgets."""
+        ...
+
+
 @dataclass
-class LongestPaths:
-    """The searches of the budgets over the given `colours` of an overlay, without the routes of the `omitted` twins.
+class OverlayPaths:
+    """The searches of the budgets over the given `colours` of an overlay.
 
     Each search may take `seconds`. `solver` is the engine that may ask for the witness later. `on_workers` runs a
     search in parts, or returns None if it is too small.
@@ -152,7 +166,6 @@ class LongestPaths:
     model: BudgetModel
     overlay: Overlay
     colours: NDArray[np.int32]
-    omitted: Set[int]
     seconds: float
     solver: LengthChecker | None = None
     on_workers: Callable[[BudgetModel, Overlay, PathQuery], FoundPaths | None] | None = None
@@ -185,11 +198,10 @@ class LongestPaths:
 
     def _search(self, budgets: Set[Budget], tied: Collection[Measure], solver: LengthChecker | None) -> FoundPaths:
         subscriptions: list[tuple[Budget, Server]] = []
-        for dest, served in self.model.by_destination.items():
-            if dest not in self.omitted:
-                subscriptions += (subscription for subscription in served if subscription[0] in budgets)
+        for served in self.model.by_destination.values():
+            subscriptions += (subscription for subscription in served if subscription[0] in budgets)
         if not subscriptions:
             return FoundPaths()
-        query = PathQuery(subscriptions, self.colours, self.omitted, tied, solver, self.seconds)
+        query = PathQuery(subscriptions, self.colours, tied, solver, self.seconds)
         found = None if self.on_workers is None else self.on_workers(self.model, self.overlay, query)
         return found or search(self.model, self.overlay, query)

@@ -48,7 +48,7 @@ class TieSearch:
     def __init__(self, model: BudgetModel, overlay: Overlay, colours: NDArray[np.int32]) -> None:
         self._model = model
         self._overlay = overlay
-        self._paths = PathSearch(model, overlay, colours, omitted=frozenset())
+        self._paths = PathSearch(model, overlay, colours)
         #: The brokers whose fixed next hop may fail. One with a single neighbour has no choice and relays nothing.
         self._exposed: set[int] = set()
         if not model.topology.heals:

@@ -1,130 +1,119 @@
-"""Find the leaves that differ only in name, so that one of them can stand for the others in the budget checks.
+"""Find the leaves that differ only in name, so that their routes share one measurement.
 
-Suppose that edge-1 to edge-30 carry no transit, have the same two uplinks and publish the same topics. Exchanging
-edge-1 and edge-9, with their links, maps each tolerated failure and each path to an equivalent one. No path leads
-through a leaf, so the routes of edge-1 have the same worst values as those of edge-9. The checks measure edge-1 and
-count it 30 times.
-
-A finding shows the first of several equally bad routes. A leaf therefore stands only for twins that follow it in every
-list: the brokers, the links and the topics.
+Suppose that edge-1 to edge-30 carry no transit and have the same two uplinks. Exchanging edge-1 and edge-9, with their
+links, maps each scenario and each path to an equivalent one. Their routes therefore have the same lengths, whatever
+their topics are. A topic from all of them to all of them needs one measurement instead of 870.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import dataclass, field, replace
-from itertools import accumulate
-from typing import TYPE_CHECKING
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import accumulate, product
+from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.routed.budgets.model import stubs_of
-from momlint.model.topology.takeover import ROLES
+from momlint.model.topology.takeover import ROLES, targets_of
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Topic, Topology
+    from momlint.analysers.routed.budgets.model import BudgetModel, Route
+    from momlint.model.topology.resolved import Topology
 
 
-@dataclass(slots=True)
+class TwinRoutes(NamedTuple):
+    """The `size` routes from some twins to some twins. They all have the lengths of the route `measured`.
+
+    A route from a broker to itself forms a group of its own.
+    """
+
+    sources: Sequence[int]
+    dests: Sequence[int]
+    size: int
+    measured: Route
+
+
 class Twins:
-    """The classes of twin leaves. The first member names its class, and a broker without a twin is in none."""
+    """The classes of twin leaves. Each other broker is alone in its class."""
 
-    #: The class of each member.
-    class_of: dict[int, int] = field(default_factory=dict)
-    #: The number of members of each class.
-    sizes: dict[int, int] = field(default_factory=dict)
-    #: The members that are not measured.
-    omitted: set[int] = field(default_factory=set)
+    def __init__(self, model: BudgetModel) -> None:
+        self._class_of = classes_of(model)
+        self._measured: dict[tuple[int, int], Route] = {}
+        #: The number of each broker, and those of its links.
+        self._numbers = [[broker] for broker in range(len(model.hops))]
+        for index, link in enumerate(model.topology.links):
+            self._numbers[link.tail].append(index)
+            self._numbers[link.head].append(index)
+        #: Whether a route has taken the lengths of another.
+        self.is_used = False
 
-    def add(self, measured: Sequence[int], omitted: Sequence[int]) -> None:
-        """Add a class."""
-        self.class_of.update(dict.fromkeys((*measured, *omitted), measured[0]))
-        self.sizes[measured[0]] = len(measured) + len(omitted)
-        self.omitted.update(omitted)
+    def grouped(self, publishers: Sequence[int], subscribers: Sequence[int]) -> Iterator[TwinRoutes]:
+        """Divide the routes of a topic into groups with equal lengths."""
+        for sources, dests in product(self._by_class(publishers), self._by_class(subscribers)):
+            classes = self._class_of[sources[0]], self._class_of[dests[0]]
+            size = len(sources) * len(dests)
+            if classes[0] == classes[1]:
+                for broker in sorted(set(sources).intersection(dests)):
+                    yield TwinRoutes([broker], [broker], 1, (broker, broker))
+                    size -= 1
+            if size:
+                first = next(_routes(sources[:2], dests[:2]))
+                measured = self._measured.setdefault(classes, first)
+                self.is_used |= size > 1 or measured != first
+                yield TwinRoutes(sources, dests, size, measured)
 
-    def count(self, pairs: Iterable[tuple[int, int]]) -> int:
-        """Return the number of broker pairs that some measured pairs of one topic stand for, including themselves."""
-        kinds = set()
-        for source, dest in pairs:
-            kinds.add((self.class_of.get(source, source), self.class_of.get(dest, dest), source == dest))
-        total = 0
-        for source, dest, is_one_broker in kinds:
-            dests = 1 if is_one_broker else self.sizes.get(dest, 1) - (source == dest)
-            total += self.sizes.get(source, 1) * dests
-        return total
+    def examples(self, group: TwinRoutes) -> list[Route]:
+        """Return the routes of a group that a finding may show, because they or their failures may come first."""
+        return list(_routes(self._leading(group.sources), self._leading(group.dests))) or [group.measured]
 
-    def measured(self, topic: Topic) -> Topic:
-        """Return a topic without the omitted brokers."""
-        if self.omitted.isdisjoint(topic.publishers) and self.omitted.isdisjoint(topic.subscribers):
-            return topic
-        publishers = tuple(broker for broker in topic.publishers if broker not in self.omitted)
-        subscribers = tuple(broker for broker in topic.subscribers if broker not in self.omitted)
-        return replace(topic, publishers=publishers, subscribers=subscribers)
+    def _by_class(self, brokers: Iterable[int]) -> Iterable[list[int]]:
+        members = defaultdict(list)
+        for broker in brokers:
+            members[self._class_of[broker]].append(broker)
+        return members.values()
 
-
-@dataclass(slots=True)
-class _Leaf:
-    """The `traits` that twins share, and the `positions` of a leaf in the brokers, the links and the topics."""
-
-    traits: list[Hashable]
-    positions: list[int]
-    #: Whether one topic has both a publisher and a subscriber here. Its routes then also join two twins.
-    has_both_roles: bool = False
-
-    def follows(self, other: _Leaf) -> bool:
-        return all(mine > theirs for mine, theirs in zip(self.positions, other.positions, strict=True))
-
-
-def twins_of(topology: Topology) -> Twins:
-    """Return the twins of a topology whose brokers always compute shortest paths."""
-    alike: dict[tuple[Hashable, ...], list[int]] = defaultdict(list)
-    leaves = _leaves(topology)
-    for broker, leaf in leaves.items():
-        alike[tuple(leaf.traits)].append(broker)
-    twins = Twins()
-    for first, *others in alike.values():
-        needed = 2 if leaves[first].has_both_roles else 1
-        measured, omitted = [first], []
-        for broker in others:
-            if not leaves[broker].follows(leaves[measured[-1]]):
-                continue
-            if len(measured) < needed:
-                measured.append(broker)
-            else:
-                omitted.append(broker)
-        if omitted:
-            twins.add(measured, omitted)
-    return twins
+    def _leading(self, twins: Sequence[int]) -> list[int]:
+        """Drop each twin that follows the first two in the brokers and links. One of them may be at the other end."""
+        leading = list(twins[:2])
+        for twin in twins[2:]:
+            numbers = zip(self._numbers[twin], self._numbers[twins[0]], self._numbers[twins[1]], strict=True)
+            if any(own < max(first, second) for own, first, second in numbers):
+                leading.append(twin)
+        return leading
 
 
-def _leaves(topology: Topology) -> dict[int, _Leaf]:
-    """Describe each stub that takes no part in a failover."""
-    is_stub = stubs_of(topology)
-    in_failover = {broker for failed, targets in topology.takeover.items() for broker in (failed, *targets.brokers)}
+def _routes(sources: Sequence[int], dests: Sequence[int]) -> Iterator[Route]:
+    return ((source, dest) for source, dest in product(sources, dests) if source != dest)
+
+
+def classes_of(model: BudgetModel) -> list[int]:
+    """Return the first twin of each broker, which may be itself."""
+    classes = list(range(len(model.hops)))
+    first_with: dict[tuple[Hashable, ...], int] = {}
+    for leaf, traits in _traits(model).items():
+        classes[leaf] = first_with.setdefault(tuple(traits), leaf)
+    return classes
+
+
+def _traits(model: BudgetModel) -> dict[int, list[Hashable]]:
+    """Describe each leaf, unless it is a failover target or at one end of the hop of a static route."""
+    topology = model.topology
+    unique = {broker for targets in topology.takeover.values() for broker in targets.brokers}
+    for row in topology.table_rows:
+        unique.update((row.location, row.via))
     link_sets, broker_sets = _failure_sets(topology)
     # A tie between a direct link and a path through a neighbour goes to the broker that comes first.
-    forwarders_before = list(accumulate(not stub for stub in is_stub))
-    leaves = {}
+    forwarders_before = list(accumulate(not stub for stub in model.is_stub))
+    traits: dict[int, list[Hashable]] = {}
     for index, broker in enumerate(topology.brokers):
-        if is_stub[index] and index not in in_failover:
-            leaves[index] = _Leaf([broker.processing_ms, forwarders_before[index], broker_sets[index]], [index])
+        if model.is_stub[index] and index not in unique:
+            targets = tuple(targets_of(topology.takeover, index, role) for role in ROLES)
+            static = frozenset(model.static_routes.get(index, {}).items())
+            traits[index] = [broker.processing_ms, forwarders_before[index], broker_sets[index], targets, static]
     for index, link in enumerate(topology.links):
         lengths = link.cost, link.cost_back, link.latency_ms, link.latency_ms_back, link.has_latency
         for end, neighbour, side in ((link.tail, link.head, "tail"), (link.head, link.tail, "head")):
-            if end in leaves:
-                leaves[end].traits.append((side, neighbour, link.one_way, lengths, link_sets[index]))
-                leaves[end].positions.append(index)
-    for index, topic in enumerate(topology.topics):
-        if not topic.has_latency_budget and topic.max_hops is None:
-            continue
-        roles: Counter[int] = Counter()
-        for role, brokers in zip(ROLES, (topic.publishers, topic.subscribers), strict=True):
-            for position, end in enumerate(brokers):
-                if end in leaves:
-                    roles[end] += 1
-                    leaves[end].traits.append((role, index))
-                    leaves[end].positions.append(position)
-                    leaves[end].has_both_roles |= roles[end] > 1
-    return leaves
+            if end in traits:
+                traits[end].append((side, neighbour, link.one_way, lengths, link_sets[index]))
+    return traits
 
 
 def _failure_sets(topology: Topology) -> tuple[list[tuple[int, ...]], list[tuple[int, ...]]]:

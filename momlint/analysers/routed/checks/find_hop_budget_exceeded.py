@@ -1,7 +1,7 @@
 """MOM602: report messages that take more hops than their topic allows.
 
-The check runs one query for each distinct ``max_hops``, over the broker pairs of the topics with that limit. A pair is
-packed as ``source * n + dest``, and a *colour* is a failure scenario.
+Without a `BudgetScope`, the check runs one query for each distinct ``max_hops``, over the broker pairs of its topics.
+A pair is packed as ``source * n + dest``, and a *colour* is a failure scenario.
 """
 
 from __future__ import annotations
@@ -38,11 +38,13 @@ def find(context: CheckContext) -> Iterator[Draft]:
     allowed = [topic.max_hops for topic in context.topology.topics]
     if allowed.count(None) == len(allowed):
         return
-    bounds = np.array([-1 if bound is None else bound for bound in allowed], dtype=np.int64)
+    if (scope := context.budget_scope) is not None:
+        for index, route, count in scope.over_limit("hops", allowed, with_failures=True):
+            path = _LongPath(route.length, scope.colour_of[route.scenario], route.ends, route.home)
+            yield _draft(context.budgeted, index, path, count)
+        return
     lost = context.broken
-    if context.budgeted is not context:
-        lost = lost[context.overlay.keys.colour_of(lost) < max(context.named_colours, 1)]
-        context = context.budgeted
+    bounds = np.array([-1 if bound is None else bound for bound in allowed], dtype=np.int64)
     needs = context.failover_needs
     bound_of = bounds[needs.topic]
     # For each topic index: its longest path, and its number of pairs over the limit.
@@ -119,7 +121,7 @@ def _by_topic(
     for first, last in zip(starts.tolist(), ends.tolist(), strict=False):
         worst = row[first]
         now, home = (keys.split_pair(int(ends_of[worst])) for ends_of in (late.now, late.home))
-        count = context.count_pairs(late.home[distinct(row[first:last])])
+        count = len(distinct(row[first:last]))
         yield (
             int(topic[first]),
             (_LongPath(int(late.hops[worst]), int(late.colour[worst]), now, home), count),

@@ -5,20 +5,15 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
-from fractions import Fraction
-from typing import NamedTuple
-
-import numpy as np
-from numpy.typing import NDArray
 
 from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.diagnosis.context import CheckContext
-from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies, WorstLatencies
+from momlint.analysers.routed.diagnosis.latencies import LateTopic
 from momlint.analysers.routed.diagnosis.timing import Split, failover_entries, fastest_path, replayed
 from momlint.analysers.routed.walk_ends import served_ends
-from momlint.base.decimals import decimal_of, written
+from momlint.base.decimals import written
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Affected, Draft, Witness
 
@@ -35,13 +30,13 @@ def find(context: CheckContext) -> Iterator[Draft]:
     context = context.budgeted
     normal_budgets = [topic.normal_latency_ms for topic in topics]
     if any(budget is not None for budget in normal_budgets):
-        for late in _late_topics(latencies, latencies.worst_normally, normal_budgets):
+        for late in latencies.late_topics(normal_budgets, with_failures=False):
             yield _draft(context, late, is_normal_budget=True)
     budgets = [topic.max_latency_ms for topic in topics]
-    late_topics = list(_late_topics(latencies, latencies.worst, budgets))
+    late_topics = list(latencies.late_topics(budgets, with_failures=True))
     if not late_topics:
         return
-    late_normally = {late.topic: late for late in _late_topics(latencies, latencies.worst_normally, budgets)}
+    late_normally = {late.topic: late for late in latencies.late_topics(budgets, with_failures=False)}
     for late in late_topics:
         if normal_budgets[late.topic] is None:
             yield _with_normal_operation(context, late, late_normally.get(late.topic))
@@ -50,7 +45,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
             yield _draft(context, late, is_normal_budget=False)
 
 
-def _with_normal_operation(context: CheckContext, worst: _LateTopic, normal: _LateTopic | None) -> Draft:
+def _with_normal_operation(context: CheckContext, worst: LateTopic, normal: LateTopic | None) -> Draft:
     """Return the finding for a topic. Show its path in `normal` operation if that is late too.
 
     The data keeps the worst latency, because it identifies the finding in a baseline.
@@ -65,50 +60,7 @@ def _with_normal_operation(context: CheckContext, worst: _LateTopic, normal: _La
     return replace(shown, label=label, data=draft.data, affected=draft.affected, related=())
 
 
-class _LateTopic(NamedTuple):
-    """A topic over its budget: its slowest pair before failover, and its packed `pairs` that are over the budget."""
-
-    topic: int
-    budget: Fraction
-    colour: int
-    home: tuple[int, int]
-    latency: Fraction
-    pairs: NDArray[np.int64]
-
-
-def _late_topics(
-    latencies: BudgetedLatencies, worst: WorstLatencies, budgets: Sequence[float | None]
-) -> Iterator[_LateTopic]:
-    """Yield the topics whose `worst` latency exceeds their entry of `budgets`."""
-    wanted, pair_of, timings = latencies.wanted, latencies.pair_of, latencies.timings
-    # Compare ranks instead of latencies, which may exceed int64. Each budget maps to the first rank above it.
-    allowed = {
-        budget: int(np.searchsorted(worst.values, timings.delays.within(budget), "right"))
-        for budget in set(budgets)
-        if budget is not None
-    }
-    limit = np.array([len(worst.values) if budget is None else allowed[budget] for budget in budgets], np.int64)
-    late = np.flatnonzero(worst.rank[pair_of] >= limit[wanted.topic])
-    if not late.size:
-        return
-    topic, pair = wanted.topic[late], pair_of[late]
-    # Sort each topic's pairs slowest first. Break ties by colour, then by pair.
-    order = np.lexsort((pair, worst.colour[pair], -worst.rank[pair], topic))
-    topic, pair = topic[order], pair[order]
-    starts = np.flatnonzero(np.concatenate(([True], topic[1:] != topic[:-1])))
-    of_topics = np.split(latencies.pairs[pair], starts[1:])
-    for index, slowest, pairs in zip(topic[starts].tolist(), pair[starts].tolist(), of_topics, strict=True):
-        yield _LateTopic(
-            topic=index,
-            budget=decimal_of(budgets[index] or 0.0),
-            colour=int(worst.colour[slowest]),
-            home=(int(timings.source[slowest]), int(timings.dest[slowest])),
-            latency=int(worst.values[worst.rank[slowest]]) * timings.delays.unit,
-            pairs=pairs,
-        )
-
-
-def _draft(context: CheckContext, late: _LateTopic, *, is_normal_budget: bool) -> Draft:
+def _draft(context: CheckContext, late: LateTopic, *, is_normal_budget: bool) -> Draft:
     topic, colour = context.topology.topics[late.topic], late.colour
     at, to, _ = served_ends(context.topology, context.overlay, colour, *late.home)
     walk, split = replayed(context, colour, at, to, late.latency)
@@ -140,13 +92,13 @@ def _draft(context: CheckContext, late: _LateTopic, *, is_normal_budget: bool) -
         data=data,
         witness=witness,
         steps=context.steps(walk),
-        affected=Affected((topic.name,), context.count_pairs(late.pairs)),
+        affected=Affected((topic.name,), late.pairs),
         related=[*failover_entries(context, colour, late.home), *context.colour_defined(witness)],
         about=[frozenset([subjects.budget(late.topic, "latency")])],
     )
 
 
-def _advice(context: CheckContext, late: _LateTopic, ends: tuple[int, int], split: Split) -> str:
+def _advice(context: CheckContext, late: LateTopic, ends: tuple[int, int], split: Split) -> str:
     """Show the fastest working path if it meets the budget, and otherwise where the time goes."""
     topology = context.topology
     fastest = fastest_path(topology, context.overlay, late.colour, *ends)

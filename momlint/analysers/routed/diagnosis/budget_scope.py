@@ -1,89 +1,205 @@
-"""Restrict a routing model to the routes and failures that its budgets need.
+"""Give the budget rules the results of a `RouteSearch`, and an overlay in which to replay their examples.
 
-The result has the declared colours under their own numbers, followed by the selected failures. It recomputes the next
-hops only towards the brokers that may serve a measured subscriber, so it answers no query about any other destination.
-
-A *colour* is a failure scenario.
+That overlay has the declared colours under their own numbers, followed by the failures that a finding may show. It has
+next hops only along the paths of those findings. A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from functools import cached_property
+from itertools import groupby
+from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.routed.budgets.failures import select_failures
-from momlint.analysers.routed.budgets.twins import Twins
+from momlint.analysers.routed.budgets.failures import NO_FAILURE, Rank
+from momlint.analysers.routed.budgets.lengths import Aspect, colour_rank
+from momlint.analysers.routed.budgets.longest import LongPath, Towards
+from momlint.analysers.routed.budgets.paths import FoundPaths, LengthChecker, LengthWitness
+from momlint.analysers.routed.budgets.search import RouteSearch, WorstRoute, limits_of
+from momlint.analysers.routed.diagnosis.latencies import LateTopic
 from momlint.analysers.routed.overlay.build import failure_masks
-from momlint.analysers.routed.overlay.form import NO_ROW, Overlay
-from momlint.analysers.routed.overlay.healing import healed_towards
-from momlint.analysers.routed.questions.spread import Distributor, HealedRoutes
-from momlint.analysers.routed.recovery import implied
-from momlint.analysers.routed.recovery.colours import FailedElements
-from momlint.model.topology.resolved import Tolerate
-from momlint.model.topology.takeover import targets_of
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
+from momlint.base.decimals import decimal_of
+from momlint.base.errors import ReplayError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from momlint.analysers.routed.budgets.model import BudgetModel
-    from momlint.model.topology.resolved import Topic, Topology
+    from momlint.analysers.routed.budgets.model import Budget, Measure
+    from momlint.model.topology.resolved import Topic
 
 
-class BudgetScope(NamedTuple):
-    """A `topology` without the omitted twins in its topics, and its `overlay`.
+class BudgetScope:
+    """The budgeted routes of a topology. It has the methods of `BudgetedLatencies` and of `LongestPaths`."""
 
-    `incomplete` names the topics that need more failures than the overlay has. `unfinished` holds the reason for
-    each topic whose next hops a worker did not compute, by its index.
-    """
+    def __init__(self, search: RouteSearch) -> None:
+        self.search = search
+        self.model = search.model
+        self._latency_budgets = [budget for budget in self.model.budgets if budget.measure == "latency"]
 
-    topology: Topology
-    overlay: Overlay
-    incomplete: list[str]
-    unfinished: dict[int, str]
+    def over_limit(
+        self, measure: Measure, limits: Sequence[int | None], *, with_failures: bool
+    ) -> Iterator[tuple[int, WorstRoute, int]]:
+        """Yield each topic whose own paths exceed its limit, with its worst route and the number of such routes."""
+        aspects = _own_paths(measure, with_failures=with_failures)
+        for topic, limit in enumerate(limits):
+            if limit is not None and (count := self.search.count_over(limit, topic, *aspects)):
+                yield topic, self.search.worst(topic, *aspects)[0], count
+
+    def late_topics(self, budgets: Sequence[float | None], *, with_failures: bool) -> Iterator[LateTopic]:
+        """Yield the topics whose highest latency exceeds their entry of `budgets`."""
+        limits = [self.model.in_units(budget) for budget in budgets]
+        for topic, route, count in self.over_limit("latency", limits, with_failures=with_failures):
+            budget, latency = decimal_of(budgets[topic] or 0.0), route.length * self.model.unit
+            yield LateTopic(topic, budget, self.colour_of[route.scenario], route.home, latency, count)
+
+    def slowest_ms(self) -> float:
+        """Return the highest latency of any message that arrives."""
+        return float(max(0, *self._latencies.values()) * self.model.unit)
+
+    def unmeasured_topics(self) -> list[Topic]:
+        """Return the topics whose messages arrive without passing any stated latency."""
+        topics = []
+        for topic, latency in self._latencies.items():
+            is_decided = topic not in self.search.unfinished
+            if latency == 0 and is_decided and not self._crosses_link(topic, has_latency=True):
+                topics.append(self.model.topology.topics[topic])
+        return topics
+
+    def lacks_a_latency(self) -> bool:
+        """Return whether a route crosses a link that states no latency."""
+        return any(self._crosses_link(topic, has_latency=False) for topic in self._latencies)
+
+    @cached_property
+    def _latencies(self) -> dict[int, int]:
+        aspects = _own_paths("latency", with_failures=True)
+        return {budget.topic: self.search.highest(budget.topic, *aspects) for budget in self._latency_budgets}
+
+    def _crosses_link(self, topic: int, *, has_latency: bool) -> bool:
+        return any(has_latency in lengths.has_latency for _, lengths in self.search.lengths_of(topic))
+
+    @cached_property
+    def found(self) -> FoundPaths:
+        """Return the longest path of each exceeded budget that ties can affect."""
+        found = FoundPaths()
+        for budget in self._latency_budgets:
+            found.slowest = max(found.slowest, self.search.highest(budget.topic, *limits_of(budget)))
+        for budget, limit, route in self._longest:
+            source, dest = route.ends
+            choices = Towards(self.model, dest).choices(source, route.failed, has_failure=any(route.failed))
+            arcs = choices.longest_path(budget.measure) or ()
+            length = self.model.start(budget.measure, source) + sum(arc.length(budget.measure) for arc in arcs)
+            if length != route.length:
+                raise ReplayError(f"the longest path of topic index {budget.topic} does not replay")
+            found.keep(budget, LongPath(length, limit, self.colour_of[route.scenario], route.home, source, arcs))
+        return found
+
+    def witness(self, solver: LengthChecker) -> LengthWitness:
+        """Return the witness of all budgets."""
+        return self.search.witness(solver)
+
+    @cached_property
+    def _exceeded(self) -> list[tuple[Budget, Aspect, int]]:
+        """Return each limit that some equally short path exceeds."""
+        exceeded = []
+        for budget in self.model.budgets:
+            for aspect, limit in limits_of(budget).items():
+                if self.search.highest(budget.topic, aspect) > limit:
+                    exceeded.append((budget, aspect, limit))
+        return exceeded
+
+    @cached_property
+    def _longest(self) -> list[tuple[Budget, int, WorstRoute]]:
+        """Return the longest route over each limit that ties can affect."""
+        tied = set(filter(self.model.may_tie, {budget.measure for budget, _, _ in self._exceeded}))
+        longest = []
+        for budget, aspect, limit in self._exceeded:
+            if budget.measure in tied:
+                routes = self.search.worst(budget.topic, aspect)
+                longest.append((budget, limit, _first_subscribed(self.model.topology.topics[budget.topic], routes)))
+        return longest
+
+    @cached_property
+    def _examples(self) -> set[WorstRoute]:
+        """Return the routes that a finding may show."""
+        examples = {route for _, _, route in self._longest}
+        for budget, _, _ in self._exceeded:
+            for with_failures in (False, True):
+                aspects = _own_paths(budget.measure, with_failures=with_failures)
+                if self.search.highest(budget.topic, *aspects) > min(limits_of(budget).values()):
+                    examples.add(self.search.worst(budget.topic, *aspects)[0])
+        return examples
+
+    @cached_property
+    def _scenarios(self) -> dict[Rank, tuple[Sequence[int], Sequence[int]]]:
+        """Return the failed links and brokers of each colour of `overlay`, in order."""
+        scenarios: dict[Rank, tuple[Sequence[int], Sequence[int]]] = {NO_FAILURE: ((), ())}
+        if self.model.topology.colours_declared:
+            for index, colour in enumerate(self.model.topology.colours):
+                scenarios[colour_rank(index)] = colour.failed_links, colour.failed_brokers
+        for route in self._examples:
+            scenarios[route.scenario] = list(route.failed.links), list(route.failed.brokers)
+        return dict(sorted(scenarios.items()))
+
+    @cached_property
+    def colour_of(self) -> dict[Rank, int]:
+        """Return the number of each scenario in `overlay`."""
+        return {scenario: colour for colour, scenario in enumerate(self._scenarios)}
+
+    @cached_property
+    def overlay(self) -> Overlay:
+        """Return the overlay of the examples. A new search from each destination gives their next hops."""
+        overlay = self.model.overlay.without_routes()
+        entries: dict[int, tuple[int, int]] = {}
+        for dest, routes in groupby(sorted(self._examples, key=_destination), _destination):
+            towards = Towards(self.model, dest)
+            for route in routes:
+                for broker, next_hop, row in self._entries(towards, route):
+                    entries[overlay.keys.pack(self.colour_of[route.scenario], dest, broker)] = next_hop, row
+        keys = sorted(entries)
+        failed_link, failed_broker = failure_masks(list(self._scenarios.values()), overlay.links, overlay.n)
+        return replace(
+            overlay,
+            failed_link=failed_link,
+            failed_broker=failed_broker,
+            delta_key=np.array(keys, np.int64),
+            delta_next=np.array([entries[key][0] for key in keys], np.int32),
+            delta_row=np.array([entries[key][1] for key in keys], np.int32),
+        )
+
+    def _entries(self, towards: Towards, route: WorstRoute) -> Iterator[tuple[int, int, int]]:
+        """Yield each broker that a message may reach, with its own next hop and the index of its static route."""
+        static = self.model.static_routes.get(towards.dest, {})
+        choices = towards.choices(route.ends[0], route.failed, has_failure=any(route.failed))
+        for broker, arcs in choices.steps.items():
+            next_hop = min((arc.head for arc in arcs), default=NO_HOP)
+            yield broker, next_hop, self._rows[broker, towards.dest] if static.get(broker) == next_hop else NO_ROW
+
+    @cached_property
+    def _rows(self) -> dict[tuple[int, int], int]:
+        """Return the index of the first static route of each broker and destination."""
+        rows: dict[tuple[int, int], int] = {}
+        for index, row in enumerate(self.model.topology.table_rows):
+            for dest in row.destinations:
+                rows.setdefault((row.location, dest), index)
+        return rows
 
 
-def budget_scope(model: BudgetModel, twins: Twins, spread: Distributor | None = None) -> BudgetScope:
-    """Return the scope of a topology whose brokers always compute shortest paths."""
-    topology = model.topology
-    # A budget for normal operation alone needs no failures.
-    tolerate = topology.tolerate if implied.selects_failures(topology) else None
-    topics = list(topology.topics)
-    budgeted = []
-    for index in sorted({budget.topic for budget in model.budgets}):
-        topics[index] = twins.measured(topics[index])
-        budgeted.append(topics[index])
-    on_workers = None if spread is None else spread.route_failures
-    selected, incomplete = select_failures(model, tolerate or Tolerate(), budgeted, implied.MAX_IMPLIED, on_workers)
-
-    failures = [FailedElements(tuple(colour.failed_links), tuple(colour.failed_brokers)) for colour in topology.colours]
-    failures = failures or [FailedElements()]
-    known = {failure for failure, colour in zip(failures, topology.colours, strict=False) if not colour.incomplete}
-    if not topology.colours_declared:
-        known.add(FailedElements())
-    failures += (failure for failure in selected if failure not in known)
-    failed_link, failed_broker = failure_masks(failures, model.overlay.links, model.overlay.n)
-    failing = replace(model.overlay, failed_link=failed_link, failed_broker=failed_broker)
-    overlay, unhealed = _healed(failing, _destinations(topology, budgeted), spread)
-    unfinished: dict[int, str] = {}
-    for dest, reason in unhealed.items():
-        unfinished |= {budget.topic: reason for budget, _ in model.by_destination.get(dest, ())}
-    return BudgetScope(replace(topology, topics=topics), overlay, incomplete, unfinished)
+def _own_paths(measure: Measure, *, with_failures: bool) -> list[Aspect]:
+    """Return the aspects of momlint's own paths in normal operation, and perhaps after failures."""
+    return [Aspect(measure, has_failure, any_tie=False) for has_failure in {False, with_failures}]
 
 
-def _destinations(topology: Topology, topics: Sequence[Topic]) -> list[int]:
-    """Return the brokers that may serve the subscribers of some topics, ascending."""
-    homes = {broker for topic in topics for broker in topic.subscribers}
-    return sorted(homes.union(*(targets_of(topology.takeover, home, "subscribers") for home in homes)))
+def _destination(route: WorstRoute) -> int:
+    return route.ends[1]
 
 
-def _healed(overlay: Overlay, dests: Sequence[int], spread: Distributor | None) -> tuple[Overlay, dict[int, str]]:
-    """Return the routing model with next hops towards `dests` that avoid the failures of each colour.
+def _first_subscribed(topic: Topic, routes: Sequence[WorstRoute]) -> WorstRoute:
+    """Return the first route by scenario, by destination, and then in the order of the topic's lists."""
 
-    Also return the reason for each destination that a worker did not finish.
-    """
-    rows = np.array(dests, np.int64)
-    healed = None if spread is None else spread.healed(overlay, rows)
-    key, hop, unfinished = healed or HealedRoutes(*healed_towards(overlay, rows), {})
-    return replace(overlay, delta_key=key, delta_next=hop, delta_row=np.full(key.size, NO_ROW, np.int32)), unfinished
+    def order(route: WorstRoute) -> tuple[Rank, int, int, int]:
+        publisher, subscriber = route.home
+        return route.scenario, route.ends[1], topic.subscribers.index(subscriber), topic.publishers.index(publisher)
+
+    return min(routes, key=order)

@@ -16,12 +16,9 @@ from momlint.base.phrasing import listed, phrase
 from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
-    import numpy as np
-    from numpy.typing import NDArray
-
     from momlint.analysers.routed.budgets.model import BudgetModel, Measure
     from momlint.analysers.routed.budgets.paths import LongestPaths
-    from momlint.analysers.routed.budgets.twins import Twins
+    from momlint.analysers.routed.diagnosis.budget_scope import BudgetScope
     from momlint.analysers.routed.diagnosis.causes import Causes
     from momlint.analysers.routed.diagnosis.exemptions import RoutedExemptions
     from momlint.analysers.routed.diagnosis.failure_impact import FailureImpact
@@ -51,8 +48,6 @@ class CheckContext(EngineResults):
         self.entries = entries
         #: The recovery protocol check, if requested.
         self.settling: ConvergenceCheck | None = None
-        #: The twin leaves, if the overlay lacks failures or next hops that budgets need. `budgeted` then adds those.
-        self.twins: Twins | None = None
         #: The highest latency that MOM308 has found for a route with a budget.
         self.slowest_uplink_ms = 0.0
 
@@ -62,21 +57,33 @@ class CheckContext(EngineResults):
         return needs_each_uplink(self.topology)
 
     @cached_property
-    def budgeted(self) -> CheckContext:
-        """Return the context in which to measure the budgets. It shares only the declared colours with this one."""
-        if self.twins is None or not self._has_budgets:
-            return self
-        from momlint.analysers.routed.diagnosis.budget_scope import budget_scope
+    def budget_scope(self) -> BudgetScope | None:
+        """Return the lengths of the budgeted routes, or None if the rules measure them in the overlay."""
+        if not self._has_budgets or (self.topology.tolerate is None and self.overlay.routed is None):
+            return None
+        from momlint.analysers.routed.recovery.implied import always_computes_paths
 
-        scope = budget_scope(self.model, self.twins, self.ask.spread)
-        self.leave_budgets_undecided(scope.unfinished)
-        if scope.incomplete:
-            self.ask.leave_too_many(
-                phrase("whether-budgets-survive", topics=listed(scope.incomplete)), scope.incomplete
-            )
-        context = CheckContext(scope.topology, scope.overlay, self.ask)
-        context.twins = self.twins
-        return context
+        if not always_computes_paths(self.topology):
+            return None
+        from momlint.analysers.routed.budgets.search import RouteSearch
+        from momlint.analysers.routed.diagnosis.budget_scope import BudgetScope
+
+        ask = self.ask
+        search = RouteSearch(
+            self.model,
+            seconds=ask.timeout or QUESTION_SECONDS,
+            solver=ask.witness_solver(),
+            on_workers=None if ask.spread is None else ask.spread.route_lengths,
+        )
+        self.leave_budgets_undecided(search.unfinished)
+        if names := [self.topology.topics[topic].name for topic in search.incomplete]:
+            ask.leave_too_many(phrase("whether-budgets-survive", topics=listed(names)), names)
+        return BudgetScope(search)
+
+    @cached_property
+    def budgeted(self) -> CheckContext:
+        """Return the context that holds the paths over a budget. It shares only the declared colours with this one."""
+        return self if self.budget_scope is None else CheckContext(self.topology, self.budget_scope.overlay, self.ask)
 
     def leave_budgets_undecided(self, reasons: Mapping[int, str]) -> None:
         """Record that the search of some budgets did not finish. `reasons` is keyed by the index of the topic."""
@@ -93,13 +100,6 @@ class CheckContext(EngineResults):
             if any(has_budget[measure] for measure in measures):
                 names.append(topic.name)
         return names
-
-    def count_pairs(self, pairs: NDArray[np.int64]) -> int:
-        """Return the number of broker pairs that some distinct pairs of one topic stand for."""
-        if self.twins is None or not self.twins.omitted:
-            return len(pairs)
-        sources, dests = self.overlay.keys.split_pair(pairs)
-        return self.twins.count(zip(sources.tolist(), dests.tolist(), strict=True))
 
     @property
     def _has_budgets(self) -> bool:
@@ -142,16 +142,18 @@ class CheckContext(EngineResults):
         return RoutedExemptions(self)
 
     @cached_property
-    def latencies(self) -> BudgetedLatencies | None:
+    def latencies(self) -> BudgetedLatencies | BudgetScope | None:
         """Return the latencies of the routes that have a budget, or None if there are none or they are unknown."""
         if not self.is_whole("brokers", "links", "routing.tables", "failures.recovery"):
             return None
         if not any(topic.has_latency_budget for topic in self.topology.topics):
             return None
+        if self.budget_scope is not None:
+            return self.budget_scope
         from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
 
         self.ask.scopes[phrase("how-long-messages-take")] = UndecidedScope(self.budget_topics("latency"))
-        latencies = BudgetedLatencies(self.budgeted)
+        latencies = BudgetedLatencies(self)
         return latencies if latencies.pairs.size else None
 
     @cached_property
@@ -161,16 +163,15 @@ class CheckContext(EngineResults):
             return None
         if not self._has_budgets:
             return None
-        from momlint.analysers.routed.budgets.paths import LongestPaths
+        if self.budget_scope is not None:
+            return self.budget_scope
+        from momlint.analysers.routed.budgets.paths import OverlayPaths
 
-        budgeted = self.budgeted
-        omitted = set() if self.twins is None else self.twins.omitted
         ask = self.ask
-        return LongestPaths(
+        return OverlayPaths(
             self.model,
-            budgeted.overlay,
-            budgeted.all_colours,
-            omitted,
+            self.overlay,
+            self.all_colours,
             seconds=ask.timeout or QUESTION_SECONDS,
             solver=ask.witness_solver(),
             on_workers=None if ask.spread is None else ask.spread.longest_paths,

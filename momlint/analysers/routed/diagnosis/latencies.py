@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from fractions import Fraction
 from functools import cached_property
 from typing import Any, NamedTuple
 
@@ -14,7 +15,19 @@ from momlint.analysers.routed.diagnosis.evidence import EngineResults
 from momlint.analysers.routed.diagnosis.timing import subscriptions, timed
 from momlint.analysers.routed.overlay.latency import Timings
 from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.base.decimals import decimal_of
 from momlint.model.topology.resolved import Topic
+
+
+class LateTopic(NamedTuple):
+    """A topic over its budget: its slowest pair before failover, and the number of `pairs` that are over the budget."""
+
+    topic: int
+    budget: Fraction
+    colour: int
+    home: tuple[int, int]
+    latency: Fraction
+    pairs: int
 
 
 class BudgetedLatencies:
@@ -43,6 +56,36 @@ class BudgetedLatencies:
     def worst_normally(self) -> WorstLatencies:
         """Return the highest latency of each of `pairs` while nothing has failed."""
         return _worst_in(self.timings, np.flatnonzero(self._context.without_failure))
+
+    def late_topics(self, budgets: Sequence[float | None], *, with_failures: bool) -> Iterator[LateTopic]:
+        """Yield the topics whose highest latency exceeds their entry of `budgets`."""
+        worst = self.worst if with_failures else self.worst_normally
+        wanted, pair_of, timings = self.wanted, self.pair_of, self.timings
+        # Compare ranks instead of latencies, which may exceed int64. Each budget maps to the first rank above it.
+        allowed = {
+            budget: int(np.searchsorted(worst.values, timings.delays.within(budget), "right"))
+            for budget in set(budgets)
+            if budget is not None
+        }
+        limit = np.array([len(worst.values) if budget is None else allowed[budget] for budget in budgets], np.int64)
+        late = np.flatnonzero(worst.rank[pair_of] >= limit[wanted.topic])
+        if not late.size:
+            return
+        topic, pair = wanted.topic[late], pair_of[late]
+        # Sort each topic's pairs slowest first. Break ties by colour, then by pair.
+        order = np.lexsort((pair, worst.colour[pair], -worst.rank[pair], topic))
+        topic, pair = topic[order], pair[order]
+        starts = np.flatnonzero(np.concatenate(([True], topic[1:] != topic[:-1])))
+        counts = np.diff(starts, append=pair.size).tolist()
+        for index, slowest, pairs in zip(topic[starts].tolist(), pair[starts].tolist(), counts, strict=True):
+            yield LateTopic(
+                topic=index,
+                budget=decimal_of(budgets[index] or 0.0),
+                colour=int(worst.colour[slowest]),
+                home=(int(timings.source[slowest]), int(timings.dest[slowest])),
+                latency=int(worst.values[worst.rank[slowest]]) * timings.delays.unit,
+                pairs=pairs,
+            )
 
     def slowest_ms(self) -> float:
         """Return the highest latency of any message that arrives."""

@@ -123,6 +123,7 @@ def fastest_path(topology: Topology, overlay: Overlay, colour: int, source: int,
     is_usable = ~(overlay.failed_link[colour, overlay.arc_link] | is_down[overlay.arc_tail] | is_down[overlay.arc_head])
     if overlay.transit is not None:
         is_usable &= overlay.transit[overlay.arc_head] | (overlay.arc_head == dest)
+        is_usable &= overlay.transit[overlay.arc_tail] | (overlay.arc_tail == source)
     delay_of_hop: dict[tuple[int, int], Fraction] = {}
     for arc in np.flatnonzero(is_usable).tolist():
         tail, head = int(overlay.arc_tail[arc]), int(overlay.arc_head[arc])

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Generic, NamedTuple, Protocol, TypeVar
 
 from momlint.analysers.routed.questions.failures import FailureEngine
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.failures import Failure, Route
+    from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.analysers.routed.overlay.elements import Elements
@@ -55,14 +55,6 @@ class PartSolver(Engine, FailureEngine, Protocol):
     ) -> CutAnswer:
         """Return the smallest tolerated disconnecting failure; see `SmtEngine.smallest`."""
         ...
-
-
-class HealedRoutes(NamedTuple):
-    """The `healed_deltas` towards some destinations, and the reason for each destination that is missing."""
-
-    key: NDArray[np.int64]
-    hop: NDArray[np.int32]
-    unfinished: dict[int, str]
 
 
 class Distributor(Protocol):
@@ -129,14 +121,8 @@ class Distributor(Protocol):
         """Search the pairs of each topic on the workers; see `momlint.analysers.routed.query_runner.search_each`."""
         ...
 
-    def route_failures(
-        self, model: BudgetModel, tolerate: Tolerate, routes: Sequence[Route], most: int
-    ) -> dict[Route, Collection[Failure]] | None:
-        """Find the failures that can change each budgeted route. The caller searches missing routes."""
-        ...
-
-    def healed(self, overlay: Overlay, dests: NDArray[np.int64]) -> HealedRoutes | None:
-        """Compute the next hops towards `dests` in each colour on the workers."""
+    def route_lengths(self, model: BudgetModel, query: LengthQuery) -> MeasuredRoutes | None:
+        """Measure budgeted routes on the workers, whose solvers check the witness at once."""
         ...
 
     def longest_paths(self, model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths | None:

@@ -85,10 +85,15 @@ def implied_failures(
     return ImpliedFailures((*intact, *failures))
 
 
+def always_computes_paths(topology: Topology) -> bool:
+    """Return whether each broker takes a shortest working path, unless it has a static route."""
+    has_recovery = topology.recovery_rows is not None or topology.recovery_file is not None
+    return topology.protocol == "shortest-path" and topology.heals and not has_recovery and not topology.incomplete
+
+
 def always_takes_shortest_paths(topology: Topology) -> bool:
     """Return whether messages follow the shortest working paths, so that they arrive whenever a path exists."""
-    has_tables = topology.recovery_rows is not None or topology.recovery_file is not None or topology.table_rows
-    return topology.protocol == "shortest-path" and topology.heals and not has_tables and not topology.incomplete
+    return always_computes_paths(topology) and not topology.table_rows
 
 
 def selects_failures(topology: Topology) -> bool:

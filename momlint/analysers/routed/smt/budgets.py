@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery, Server
+from momlint.analysers.routed.budgets.trees import PathTree
 from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.distances import too_far
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
@@ -120,7 +121,8 @@ class RouteScript:
         """Return lower bounds on the distances, which spare the solver from following each detour to its end."""
         if not self.computes:
             return []
-        distance = self._model.distances(self.dest)
+        tree = PathTree(self._model, self.dest, is_outward=False)
+        distance = {broker: least for broker, (least, _) in tree.normal.items()}
         for arc in self._arcs:
             # The bounds are valid if no arc undercuts them, so they need no trust in the search that found them.
             is_bounded = arc.tail in distance and arc.head in distance

@@ -67,3 +67,36 @@ def random_estate(rng):
     if classes and rng.random() < 0.6:
         change_one_leaf(topology, rng, classes[0])
     return topology
+
+
+def irregular_estate(rng):
+    """Return an estate that combines static routes, colours, failover, one-way links and asymmetric costs."""
+    topology = random_estate(rng)
+    brokers, links, failures = topology["brokers"], topology["links"], topology["failures"]
+    for leaf in ("x", "y")[: rng.randint(1, 2)]:
+        for number, neighbour in enumerate(rng.choices([*brokers], k=2)):
+            lengths = {"cost": rng.choice([1, 1, 2]), "latency_ms": rng.choice([0.1, 1, 2])}
+            links.append({"id": f"{leaf}u{number}", "between": [leaf, neighbour], **lengths})
+        brokers[leaf] = {"processing_ms": 0, "site": "x", "transit": False}
+        topology["topics"][leaf] = {"publishers": [rng.choice([*brokers])], "subscribers": [leaf]}
+    for topic in topology["topics"].values():
+        topic.update({role: clients or ["x"] for role, clients in topic.items()})
+    names, two_way = [*brokers], [link for link in links if "between" in link]
+    for link in rng.sample(two_way, 2):
+        directions = "->".join(link["between"]), "->".join(link["between"][::-1])
+        link[rng.choice(["cost", "latency_ms"])] = dict(zip(directions, rng.sample([1, 2, 3], 2), strict=True))
+    if rng.random() < 0.7:
+        tables = {}
+        for link in rng.sample(two_way, rng.randint(1, 3)):
+            at, via = rng.sample(link["between"], 2)
+            dests = rng.choice([names, topology["topics"]["t"]["subscribers"], ["x"]])
+            tables[at] = {via: [dest for dest in dests if dest != at] or [via]}
+        topology["routing"] |= {"tables": tables, "static_rows": rng.choice(["keep", "withdraw"])}
+    if rng.random() < 0.6:
+        failures["colours"] = {"red": rng.sample(names, 2), "green": [], "blue": [rng.choice(links)["id"]]}
+    if rng.random() < 0.6:
+        failed, *targets = rng.sample(names, 3)
+        failures["takeover"] = {failed: targets} | {twin: ["b0"] for twin in names if twin.startswith("q")}
+    if "tolerate" not in failures or len(links) > 14:  # The walker tries every combination.
+        failures["tolerate"] = [{"links": 1}, rng.choice([{"brokers": 1}, {"sites": 1}])]
+    return topology

@@ -11,12 +11,11 @@ import pytest
 import yaml
 
 from momlint.analysers.routed import analyser
-from momlint.analysers.routed.diagnosis import budget_scope
 from momlint.analysers.routed.graph import stubs
 from momlint.analysers.routed.overlay import arcs
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import witnessed
-from tests.analysers.routed.budgets.estates import random_estate
+from tests.analysers.routed.budgets.estates import irregular_estate, random_estate
 from tests.analysers.routed.budgets.walker import set_budgets
 from tests.support.budget import examples
 
@@ -44,12 +43,12 @@ def without_credits(value):
 @pytest.mark.parametrize("seed", range(examples(150)))
 def test_the_reductions_change_no_report(run, monkeypatch, seed):
     rng = Random(seed)
-    topology = random_estate(rng)
+    topology = irregular_estate(rng) if seed % 2 else random_estate(rng)
     expected = set_budgets(topology, rng)
     Path("t.yaml").write_text(yaml.safe_dump(topology, sort_keys=False))
 
     with monkeypatch.context() as patch:
-        patch.setattr(implied, "always_takes_shortest_paths", lambda topology: False)
+        patch.setattr(implied, "always_computes_paths", lambda topology: False)
         patch.setattr(arcs, "_has_many_leaves", lambda overlay, pairs: False)
         patch.setattr(stubs, "_harmless", lambda overlay, elements: set())
         unreduced = report_of(run, "--engine", "graph")
@@ -103,24 +102,3 @@ def test_too_many_failures_leave_only_their_topic_undecided(run, monkeypatch):
     (finding,) = report["findings"]
     assert "the budgets of `far`" in finding["message"]
     assert finding["help"].startswith("tolerate fewer failures")
-
-
-@pytest.mark.slow
-def test_more_twins_need_no_more_scenarios_or_next_hops(run, monkeypatch):
-    overlays = []
-    scope = budget_scope.budget_scope
-
-    def recorded(*arguments):
-        overlays.append(scope(*arguments).overlay)
-        return scope(*arguments)
-
-    monkeypatch.setattr(budget_scope, "budget_scope", recorded)
-    for edges in (250, 500):
-        Path("t.yaml").write_text(
-            f"momlint: 1\nbrokers: {{a: , b: , 'edge-{{n}}': {{for_each: {{n: 1..{edges}}}, transit: false}}}}\n"
-            "links: [[a, b], ['edge-*', a], ['edge-*', b]]\nfailures: {tolerate: {links: 1}}\n"
-            "topics: {t: {publishers: [a], subscribers: ['edge-*'], max_hops: 1}}\n"
-        )
-        (finding,) = report_of(run)["findings"]
-        assert (finding["code"], finding["affected"]["pairs"]) == ("MOM602", edges)
-    assert [(overlay.colours, int(overlay.routed.sum())) for overlay in overlays] == [(2, 3), (2, 3)]

@@ -90,6 +90,11 @@ def _tenths(value):
     return int(tenths)
 
 
+def _directed(value, tail, head):
+    """Return the tenths of a cost or a time that may depend on the direction."""
+    return _tenths(value[f"{tail}->{head}"] if isinstance(value, dict) else value)
+
+
 def _working(topology, failed, dest):
     """Return the working links on which a message for `dest` may travel."""
     graph = nx.MultiDiGraph()
@@ -101,7 +106,8 @@ def _working(topology, failed, dest):
         ):
             accepts = head == dest or topology["brokers"][head].get("transit", True)
             if accepts and failed.isdisjoint([link["id"], tail, head]):
-                graph.add_edge(tail, head, cost=_tenths(link[metric]), latency=_tenths(link["latency_ms"]))
+                cost, latency = (_directed(link[key], tail, head) for key in (metric, "latency_ms"))
+                graph.add_edge(tail, head, cost=cost, latency=latency)
     return graph
 
 
@@ -140,7 +146,14 @@ def _forwarding(topology, failed, dest):
 
 def paths(topology, failed, sources, dest):
     """Yield the latency in tenths and the hops of every path that arrives, for every way to break ties."""
-    working, next_hops = _forwarding(topology, failed, dest)
+    return _walks(topology, _forwarding(topology, failed, dest), sources, dest, any_tie=True)
+
+
+def _walks(topology, forwarding, sources, dest, *, any_tie):
+    """Like `paths`. Without `any_tie`, the first broker and link of the file win each tie."""
+    working, next_hops = forwarding
+    taken = slice(None if any_tie else 1)
+    position = [*topology["brokers"]].index
 
     def walk(visited, latency):
         at = visited[-1]
@@ -148,12 +161,13 @@ def paths(topology, failed, sources, dest):
         if at == dest:
             yield latency, len(visited) - 1
             return
-        for head in next_hops(at):
+        for head in sorted(next_hops(at), key=position)[taken]:
             if head not in visited and working.has_edge(at, head):
                 parallel = working[at][head].values()
-                for link in parallel:
-                    if link["cost"] == min(other["cost"] for other in parallel):
-                        yield from walk([*visited, head], latency + link["latency"])
+                least = min(link["cost"] for link in parallel)
+                cheapest = [link for link in parallel if link["cost"] == least]
+                for link in cheapest[taken]:
+                    yield from walk([*visited, head], latency + link["latency"])
 
     for source in sources:
         yield from walk([source], 0)
@@ -205,6 +219,28 @@ def worst_values(topology, topic):
                 latency, hops = max(latency, path_latency), max(hops, path_hops)
                 normal = normal if failed else max(normal, path_latency)
     return Fraction(normal, 10), Fraction(latency, 10), hops
+
+
+def route_lengths(topology):
+    """Return the highest length of each route, by measure, whether something fails, and whether any tie counts."""
+    lengths = {}
+    for topic in topology["topics"].values():
+        lengths |= {route: {} for route in product(topic["publishers"], topic["subscribers"])}
+    for failed in scenarios(topology):
+        forwarding = {}
+        for (publisher, subscriber), peaks in lengths.items():
+            source = _server(topology, failed, publisher, "publishers")
+            dest = _server(topology, failed, subscriber, "subscribers")
+            if source is None or dest is None:
+                continue
+            if dest not in forwarding:
+                forwarding[dest] = _forwarding(topology, failed, dest)
+            for any_tie in (False, True):
+                for values in _walks(topology, forwarding[dest], [source], dest, any_tie=any_tie):
+                    for measure, length in zip(("latency", "hops"), values, strict=True):
+                        aspect = measure, bool(failed), any_tie
+                        peaks[aspect] = max(peaks.get(aspect, 0), length)
+    return lengths
 
 
 def disconnected_topics(topology):

@@ -79,7 +79,7 @@ BUGS = {
         PARALLEL,
         (find_failure_not_tolerated, "_failures_of_whole_hops", lambda *_: []),
     ),
-    "all leaves are twins": (LEAVES, (twins, "twins_of", lambda _: twins.Twins({2: 2, 3: 2}, {2: 2}, {3}))),
+    "all leaves are twins": (LEAVES, (twins, "classes_of", lambda _: [0, 1, 2, 2])),
     "budgets need no failures": (LEAVES, (failures.FailureSearch, "_stopping", lambda *_: set())),
     "every broker is a leaf": (
         TIED,

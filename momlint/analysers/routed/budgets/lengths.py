@@ -1,0 +1,216 @@
+"""Measure single routes in each scenario that can change their paths, here or on workers.
+
+A *scenario* is a declared colour or a tolerated failure. The *own* path of a message breaks ties as the overlay does.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from graphlib import CycleError
+from itertools import accumulate
+from typing import Literal, NamedTuple
+
+from momlint.analysers.routed.budgets.failures import NO_FAILURE, FailureSearch, Rank
+from momlint.analysers.routed.budgets.longest import Choices
+from momlint.analysers.routed.budgets.model import NOTHING_FAILED, BudgetModel, Failed, Measure, Route
+from momlint.analysers.routed.budgets.paths import LengthChecker, LengthWitness
+from momlint.analysers.routed.budgets.routing import Router
+from momlint.base.clock import limited
+from momlint.base.phrasing import phrase
+from momlint.model.topology.resolved import Tolerate
+
+
+class Aspect(NamedTuple):
+    """A measure in the scenarios with or without a failure, on the own path or with ties broken in any way."""
+
+    measure: Measure
+    has_failure: bool
+    any_tie: bool
+
+
+def colour_rank(colour: int) -> Rank:
+    """Return the rank of a declared colour. It comes before all tolerated failures."""
+    return -1, colour, ()
+
+
+@dataclass(slots=True)
+class RouteLengths:
+    """The highest length of a route in each aspect, with its first scenario. A lost message has no length."""
+
+    peaks: dict[Aspect, tuple[int, Rank]] = field(default_factory=dict)
+    #: The values of `Link.has_latency` on the own paths.
+    has_latency: set[bool] = field(default_factory=set)
+    #: Whether the tolerated failures were measured.
+    is_complete: bool = True
+
+    def highest(self, aspects: Sequence[Aspect]) -> int:
+        """Return the highest length in some aspects, or -1 if no message arrives."""
+        return max([self.peaks[aspect][0] for aspect in aspects if aspect in self.peaks], default=-1)
+
+    def keep(self, aspect: Aspect, length: int, scenario: Rank) -> None:
+        """Keep a length if it exceeds those of the earlier scenarios."""
+        if aspect not in self.peaks or length > self.peaks[aspect][0]:
+            self.peaks[aspect] = length, scenario
+
+
+class LengthQuery(NamedTuple):
+    """Some `routes` to measure within `seconds`, each in at most `most` failures. A `solver` needs the witness."""
+
+    routes: Sequence[Route]
+    tolerate: Tolerate
+    most: int
+    solver: LengthChecker | None
+    seconds: float
+
+
+@dataclass(slots=True)
+class MeasuredRoutes:
+    """The `lengths` of the finished routes and their witness, and the reason for each `unfinished` route."""
+
+    lengths: dict[Route, RouteLengths] = field(default_factory=dict)
+    witness: LengthWitness = field(default_factory=LengthWitness)
+    unfinished: dict[Route, str] = field(default_factory=dict)
+
+    def add(self, other: MeasuredRoutes) -> None:
+        """Include the result of other routes."""
+        self.lengths |= other.lengths
+        self.witness.add(other.witness)
+        self.unfinished |= other.unfinished
+
+
+def measure_routes(model: BudgetModel, query: LengthQuery) -> MeasuredRoutes:
+    """Measure the routes of a query until its time is over."""
+    measured = MeasuredRoutes()
+
+    def measure_all() -> Literal[True]:
+        meter = RouteMeter(model, query, None if query.solver is None else measured.witness)
+        for route in sorted(query.routes, key=meter.shared_end):
+            measured.lengths[route] = meter.lengths(route)
+        return True
+
+    limited(query.seconds, measure_all)
+    for route in query.routes:
+        if route not in measured.lengths:
+            measured.unfinished[route] = phrase("time-limit", seconds=query.seconds)
+    return measured
+
+
+class RouteMeter:
+    """Measures routes like those of a query, and adds the steps of their paths to a `witness`."""
+
+    def __init__(self, model: BudgetModel, query: LengthQuery, witness: LengthWitness | None = None) -> None:
+        self._model = model
+        self._most = query.most
+        self._witness = witness
+        self._router = Router(model)
+        self._failures = FailureSearch(model, query.tolerate)
+        self._measures = sorted({budget.measure for budget in model.budgets})
+        self._routes_from = Counter(source for source, _ in query.routes)
+        self._routes_to = Counter(dest for _, dest in query.routes)
+        self._colours = _DeclaredColours(model)
+
+    def shared_end(self, route: Route) -> tuple[bool, int]:
+        """Return whether more routes share the source than the destination, and the broker at that end."""
+        source, dest = route
+        return (True, source) if self._routes_from[source] > self._routes_to[dest] else (False, dest)
+
+    def failed(self, scenario: Rank) -> Failed:
+        """Return the links and brokers that are down in a scenario."""
+        _, colour, elements = scenario
+        return self._colours.failed[colour] if scenario < NO_FAILURE else self._failures.failed(elements)
+
+    def lengths(self, route: Route, *, with_tolerated: bool = True) -> RouteLengths:
+        """Measure a route. It gets only the declared colours and normal operation if it needs too many failures."""
+        self._router.limit_memory()
+        is_outward, _ = self.shared_end(route)
+        known: dict[Failed, Choices | None] = {}
+
+        def choices_after(failed: Failed) -> Choices | None:
+            ends = self._model.served(route, failed)
+            return None if ends is None else self._router.choices(*ends, failed, is_outward=is_outward)
+
+        def dependencies(failed: Failed) -> Failed:
+            choices = known[failed] = known.get(failed) or choices_after(failed)
+            if choices is None:
+                return NOTHING_FAILED
+            return Failed(frozenset(choices.links), frozenset((choices.source, choices.dest, *choices.brokers)))
+
+        tolerated = self._failures.ranks(dependencies, self._most) if with_tolerated else None
+        scenarios = self._colours.ranks(dependencies(NOTHING_FAILED)) + (tolerated or [NO_FAILURE])
+        lengths = RouteLengths(is_complete=tolerated is not None)
+        for scenario in scenarios:
+            failed = self.failed(scenario)
+            if (choices := known.get(failed) or choices_after(failed)) is not None:
+                self._add(lengths, choices, scenario, has_failure=any(failed), is_outward=is_outward)
+        return lengths
+
+    def _add(
+        self, lengths: RouteLengths, choices: Choices, scenario: Rank, *, has_failure: bool, is_outward: bool
+    ) -> None:
+        own = choices.own_path()
+        arrives = choices.dest == (own[-1].head if own else choices.source)
+        if arrives:
+            links = self._model.topology.links
+            lengths.has_latency.update([links[arc.link].has_latency for arc in own])
+        for measure in self._measures:
+            start = self._model.start(measure, choices.source)
+            steps = [arc.length(measure) for arc in own]
+            if arrives:
+                lengths.keep(Aspect(measure, has_failure, any_tie=False), start + sum(steps), scenario)
+            if choices.path is None:
+                longest = self._longest(choices, measure, start)
+            else:
+                # Sums that begin at the shared end give many routes the same rows.
+                longest = self._total([start, *steps] if is_outward else [*reversed(steps), start])
+            if longest is not None:
+                lengths.keep(Aspect(measure, has_failure, any_tie=True), longest, scenario)
+
+    def _total(self, steps: list[int]) -> int:
+        """Return the length of a path without choices."""
+        sums = list(accumulate(steps))
+        if self._witness is not None:
+            self._witness.rows.update(zip(sums[1:], steps[1:], sums, strict=False))
+        return sums[-1]
+
+    def _longest(self, choices: Choices, measure: Measure, start: int) -> int | None:
+        """Return the length of the longest path that arrives, or None if none does."""
+        witness = self._witness or LengthWitness()
+        try:
+            bound = choices.bound(measure, witness.rows)
+        except CycleError:
+            witness.undecided = phrase("search-too-large")
+            path = choices.longest_path(measure)
+            return None if path is None else start + sum(arc.length(measure) for arc in path)
+        return None if bound is None else self._total([bound, start])
+
+
+class _DeclaredColours:
+    """The colours whose failures are known, and an index of the links and brokers that they fail."""
+
+    def __init__(self, model: BudgetModel) -> None:
+        self.failed: dict[int, Failed] = {}
+        self._of_link: dict[int, list[int]] = defaultdict(list)
+        self._of_broker: dict[int, list[int]] = defaultdict(list)
+        for index, colour in enumerate(model.topology.colours):
+            if model.topology.colours_declared and not colour.incomplete:
+                self.failed[index] = Failed(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
+                for link in colour.failed_links:
+                    self._of_link[link].append(index)
+                for broker in colour.failed_brokers:
+                    self._of_broker[broker].append(index)
+        self._intact = [colour for colour, failed in self.failed.items() if not any(failed)]
+
+    def ranks(self, needed: Failed) -> list[Rank]:
+        """Return the colours that fail a `needed` link or broker, and the first others with and without a failure."""
+        colours = set(self._intact[:1])
+        for link in needed.links:
+            colours.update(self._of_link.get(link, ()))
+        for broker in needed.brokers:
+            colours.update(self._of_broker.get(broker, ()))
+        for colour, failed in self.failed.items():
+            if any(failed) and colour not in colours:
+                colours.add(colour)
+                break
+        return [colour_rank(colour) for colour in sorted(colours)]
