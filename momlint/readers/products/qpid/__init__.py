@@ -17,7 +17,10 @@ _SETTING = (
 
 def _detect(data: bytes) -> bool:
     has_section = has_line(data, _SECTION + rb"\s*\{") or has(data, rb'\[\s*"%s"\s*,\s*\{' % _SECTION)
-    return has_section and has(data, _SETTING)
+    if not has_section:
+        return False
+    # A template may compute the mode and all roles.
+    return has(data, _SETTING) or all(has_line(data, line) for line in (rb"router\s*\{", rb"mode\s*:", rb"role\s*:"))
 
 
 _ROUTING = RouterHooks(
