@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from momlint.base.access import open_regular
+from momlint.base.drives import relative_path
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -27,10 +28,7 @@ def digest(file: str) -> str:
 
 def seen_from(folder: str, file: str) -> str:
     """Return `file` relative to `folder` with ``/`` separators, or its absolute path if it is on another drive."""
-    try:
-        return os.path.relpath(file, folder or ".").replace(os.sep, "/")
-    except ValueError:  # on another drive
-        return os.path.abspath(file).replace(os.sep, "/")
+    return relative_path(file, folder)
 
 
 def named(loaded: LoadedTopology, folder: str) -> dict[str, Any]:

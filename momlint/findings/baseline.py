@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_regular, reason
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.compat.wording import without_lines, without_suggestion, wordings
 from momlint.findings import Draft, Finding
@@ -51,11 +52,11 @@ class Baseline:
             finding.code, finding.phrase if isinstance(finding, Finding) else finding.message
         ):
             about = change(_text(dict(finding.data) or without_lines(message)))
-            yield _relative_path(self.folder, file), code, _stored(about)
+            yield relative_path(file, self.folder), code, _stored(about)
 
     def named(self, files: Iterable[str]) -> set[str]:
         """Return the paths of `files` relative to the baseline's folder."""
-        return {_relative_path(self.folder, file) for file in files}
+        return {relative_path(file, self.folder) for file in files}
 
     def knows(self, file: str, finding: Draft | Finding) -> bool:
         """Return whether the baseline lists a finding with the same key."""
@@ -140,11 +141,3 @@ def _text(about: Any) -> str:
     import json  # imported late to keep start-up fast
 
     return json.dumps(about, sort_keys=True, ensure_ascii=False)
-
-
-def _relative_path(folder: str, file: str) -> str:
-    try:
-        named = os.path.relpath(file, folder)
-    except ValueError:  # on another drive
-        named = os.path.abspath(file)
-    return named.replace(os.sep, "/")

@@ -6,12 +6,12 @@ positions in that text, and this module maps them back to the file that the user
 
 from __future__ import annotations
 
-import os
 import posixpath
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.base.drives import relative_path
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.read_cache import real_path
 from momlint.findings import (
@@ -69,7 +69,7 @@ def finish_deployment(result: FileResult, opened: Opened, options: Options, serv
 
 def _labels(deployment: Deployment) -> tuple[str, ...]:
     """Return the paths that can name a deployment. None of them depends on the name of the checkout's folder."""
-    files = [os.path.relpath(file).replace(os.sep, "/") for file in deployment.main_files]
+    files = [relative_path(file) for file in deployment.main_files]
     _, colon, variant = deployment.name.rpartition(":")
     if not colon or any(deployment.name in file for file in files):  # A folder may have a colon in its name.
         colon = variant = ""
@@ -81,7 +81,7 @@ def _labels(deployment: Deployment) -> tuple[str, ...]:
     labels = tuple(f"{path}{colon}{variant}" for path in paths)
     # The variant of a Compose project is often the name of its last file.
     override = posixpath.normpath(posixpath.join(folder, variant))
-    is_override = is_one_project and variant and os.path.normpath(override) in map(os.path.relpath, deployment.files)
+    is_override = is_one_project and variant and override in map(relative_path, deployment.files)
     return (override, *labels) if is_override else labels
 
 

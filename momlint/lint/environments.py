@@ -10,6 +10,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from momlint.base.drives import relative_path
 from momlint.base.phrasing import counted, listed
 from momlint.findings import Finding, Proof, Report, Severity
 from momlint.findings.census import WorkloadRole
@@ -185,5 +186,5 @@ def exclusions(named: Sequence[NamedResult]) -> tuple[str, ...]:
 
 def _paths_to(file: str) -> Iterator[str]:
     """Yield the folders that contain a file, from the outermost, and then the file."""
-    parts = os.path.relpath(file).split(os.sep)
+    parts = relative_path(file).split("/")
     return ("/".join(parts[:depth]) for depth in range(1, len(parts) + 1))

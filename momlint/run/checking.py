@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.read_cache import ReadCache, real_path
 from momlint.base.recording import note_unrepeatable
@@ -346,9 +347,8 @@ def _hidden_folders(files: list[str]) -> list[str]:
     """Return the hidden folders that contain `files`. A search of the current folder would skip them."""
     folders = set()
     for file in files:
-        parent = os.path.relpath(file)
-        while parent := os.path.dirname(parent):
-            name = os.path.basename(parent)
+        parent = relative_path(file)
+        while name := os.path.basename(parent := os.path.dirname(parent)):
             if name.startswith(".") and name != os.pardir:
                 folders.add(parent)
     return sorted(folders)

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple, TypeAlias, get_args
 
 from momlint.base.access import CONFIGURATIONS, MAX_OF_CONFIGURATION, Access, Refused
+from momlint.base.drives import is_within, relative_path
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
 from momlint.findings.baseline import NEVER
@@ -290,11 +291,7 @@ def _read(path: str, *, named: bool = False) -> Config | None:
 
 
 def _shown(path: str) -> str:
-    try:
-        relative = os.path.relpath(path)
-    except ValueError:  # another drive on Windows
-        return path
-    return path if relative.startswith(os.pardir) else relative.replace(os.sep, "/")
+    return relative_path(path) if is_within(path, os.curdir) else path
 
 
 def _brief(value: object) -> str:

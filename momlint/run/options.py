@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from momlint.base.access import Access, read_regular, reason, work_tree_of
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
 from momlint.base.variable_scopes import MARK
@@ -210,7 +211,7 @@ def baseline_path(arguments: Arguments, settings: Config) -> str | None:
     """Return the path of the baseline file, or None if no baseline is used."""
     if arguments.baseline is not None or settings.baseline is None:
         return arguments.baseline
-    return os.path.normpath(os.path.join(os.path.relpath(settings.base), settings.baseline))
+    return os.path.normpath(os.path.join(relative_path(settings.base), settings.baseline))
 
 
 def exclusion(patterns: Sequence[str], settings: Config) -> Callable[[str], bool]:
@@ -352,7 +353,7 @@ def _variable_key(written: str, base: str, where: str) -> str:
         return name
     if not name or not scope or "\0" in scope:
         raise UsageError(f"{where}: write NAME@PATH, as in `HUB@overlays/eu`")
-    path = os.path.relpath(os.path.join(base, scope)).replace(os.sep, "/")
+    path = relative_path(os.path.join(base, scope))
     if not os.path.exists(path):
         raise UsageError(f"{where}: `{name}` is set for `{scope}`, but there is no such file or folder")
     if os.path.isdir(path) and not discover.discover([path]).files:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from momlint.analysers.catalogue import Rule, rule_names
 from momlint.analysers.custom_rules.form import FAMILY, CustomRule, RuleSelector
 from momlint.base.access import MEGABYTE, Access, reason
+from momlint.base.drives import is_within, relative_path
 from momlint.base.errors import UsageError
 from momlint.findings import Severity
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
@@ -93,11 +94,7 @@ def _in_folder(folder: str) -> Iterator[str]:
 
 
 def _shown(path: str) -> str:
-    try:
-        relative = os.path.relpath(path)
-    except ValueError:  # another drive on Windows
-        return path
-    return (path if relative.startswith(os.pardir) else relative).replace(os.sep, "/")
+    return relative_path(path) if is_within(path, os.curdir) else path.replace(os.sep, "/")
 
 
 class _Wrong(Exception):

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.base.access import Access
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.read_cache import real_path
 
@@ -53,7 +54,7 @@ def untracked_files(files: Iterable[str]) -> tuple[str, ...]:
 
     pre-commit sets unstaged edits aside, but leaves untracked and ignored files in place.
     """
-    names = {file: os.path.relpath(real_path(file)).replace(os.sep, "/") for file in files if os.path.isfile(file)}
+    names = {file: relative_path(real_path(file)) for file in files if os.path.isfile(file)}
     if not names:
         return ()
     tracked = set(os.fsdecode(_git("ls-files", "-z", "--cached", "--recurse-submodules")).split("\0"))

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import NoReturn, TypeAlias
 
 from momlint.base.access import CONFIGURATIONS
+from momlint.base.drives import relative_path
 from momlint.readers.inputs.discovery import discover
 
 #: The minimum number of seconds between polls. The pause grows so that polling uses at most a tenth of the time.
@@ -134,5 +135,5 @@ def _wait(watched: Watched, known: Mapping[str, Seen], pause: float) -> list[str
 def _summarise(changed: Sequence[str]) -> str:
     """Summarise the changed paths, as in ``topology.yaml and 2 more``. Prefer files to folders."""
     names = [name for name in changed if not name.endswith(os.sep)] or list(changed)
-    first = os.path.relpath(names[0]) if os.path.isabs(names[0]) else names[0]
+    first = relative_path(names[0]) if os.path.isabs(names[0]) else names[0]
     return first if len(names) == 1 else f"{first} and {len(names) - 1} more"

@@ -11,6 +11,7 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.suggestions.current_flows import SuggestedFlow, current_flows, exact_flows
 from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.access import Access, reason
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
 from momlint.cli import topologies
@@ -166,7 +167,7 @@ def _header(run: Run, path: str, opened: Opened, deployments: Sequence[Deploymen
     folder = _folder(path)
     if name is not None and deployment.name == _checkout_name() and _is_alone_in_its_file(run, deployment):
         path, name = deployment.packages[0].file, None
-    written = _literal((_relative(path) or os.path.relpath(path, folder)).replace(os.sep, "/"))
+    written = _literal((_relative(path) or relative_path(path, folder)).replace(os.sep, "/"))
     if name is not None:
         written = f"{{path: {written}, name: {_literal(name)}}}"
     return f"momlint: 1\ndeployment: {written}\n"

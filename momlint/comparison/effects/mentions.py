@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from momlint.base.drives import is_within
 from momlint.base.phrasing import phrase
 from momlint.comparison.effects.records import Change, Location
 from momlint.comparison.revisions.edited_lines import line_blocks
@@ -43,7 +44,7 @@ class Mention(NamedTuple):
         if not self.files:
             # A path to one file, such as ``main.tf``, stands for the deployment in its folder.
             top = _folder(self.path) if os.path.isfile(self.path) else self.path
-            return any(not os.path.relpath(source, top).startswith(os.pardir) for source in sources)
+            return any(is_within(source, top) for source in sources)
         # Only its folder relates a deleted file to a deployment.
         sources |= {_folder(source) for source in sources if not os.path.exists(source)}
         return not sources.isdisjoint((*self.files, *map(_folder, self.files)))

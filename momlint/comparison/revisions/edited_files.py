@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from functools import cache
 
 from momlint.base.access import read_regular
+from momlint.base.drives import relative_path
 from momlint.comparison.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
 
 #: No reader takes a value from these files, and they make up most of a large repository.
@@ -72,7 +73,7 @@ def edited_files(repository: GitRepository, ref: str, max_bytes: int) -> EditedF
 
 def relative_name(path: str | os.PathLike[str]) -> str:
     """Return a path from the current folder, with ``/`` as the separator."""
-    return os.path.relpath(path).replace(os.sep, "/")
+    return relative_path(path)
 
 
 def has_content(path: str, entry: TreeEntry, max_bytes: int) -> bool:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.base.access import read_regular
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.comparison.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry, not_fetched
 
@@ -34,7 +35,7 @@ class Revision(NamedTuple):
 
     def mirror_of(self, path: str) -> Path:
         """Return the path that is to the copy what `path` is to the work tree. It may be outside the repository."""
-        return Path(os.path.normpath(self.folder / os.path.relpath(os.path.realpath(path), self.work_tree)))
+        return Path(os.path.normpath(self.folder / relative_path(os.path.realpath(path), self.work_tree)))
 
 
 def copy_of(ref: str, path: str, max_bytes: int) -> AbstractContextManager[Revision]:

@@ -16,6 +16,7 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from momlint.base.components import connected
+from momlint.base.drives import relative_path
 from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import Parsed, real_path
 from momlint.model.network.peers import Resolution
@@ -539,7 +540,7 @@ def _with_unique_names(
 
     def names(deployment: Deployment) -> list[str]:
         folder = _folder(deployment)
-        path = os.path.relpath(folder).replace(os.sep, "/")
+        path = relative_path(folder)
         stem = stem_of(os.path.basename(deployment.files[0]))
         short = os.path.basename(folder) or stem
         choices = [short, short, stem] if path == os.curdir else [short, path, f"{path}/{stem}"]

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from momlint.analysers.registry import complete
 from momlint.base.access import configured_folder
+from momlint.base.drives import nearness
 from momlint.base.errors import UsageError
 from momlint.findings import Report
 from momlint.lint import Options, check_opened, guarded, merge
@@ -231,7 +232,7 @@ class Folder:
     def _near(self, file: str) -> list[str]:
         """Return the other topology files below the file's root, nearest first."""
         topology_files = [name for name, kind in self._inputs(file).items() if kind == TOPOLOGY and name != file]
-        return sorted(topology_files, key=lambda name: -len(os.path.commonpath([name, file])))[:_MAX_TOPOLOGIES]
+        return sorted(topology_files, key=lambda name: -nearness(name, file))[:_MAX_TOPOLOGIES]
 
     def _root(self, file: str) -> str:
         """Return the folder of a file's momlint configuration, or else its workspace folder or its own folder."""

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.drives import nearness
 from momlint.comparison.effects.documents import document_fields, documents_in
 from momlint.comparison.effects.identities import matched_groups, may_be_equal
 from momlint.comparison.effects.matching import compare_pair
@@ -78,4 +78,4 @@ def _user(claim: ManagedObject, brokers: Collection[Workload]) -> Workload | Non
     users = (
         broker for broker in brokers if broker.claim == claim.name and may_be_equal(broker.namespace, claim.broker)
     )
-    return max(users, key=lambda user: len(os.path.commonpath([user.managed.at.file, claim.at.file])), default=None)
+    return max(users, key=lambda user: nearness(user.managed.at.file, claim.at.file), default=None)

@@ -16,6 +16,7 @@ from fnmatch import fnmatchcase
 
 import yaml
 
+from momlint.base.drives import is_within
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.ansible.model import matching_files, unsupported
@@ -87,11 +88,7 @@ class PlaybookCommands:
         self._repository = repository
         roots = sorted({repository.top_folder(folder) for folder in playbook_folders}, key=_depth)
         # Omit each root that lies inside another.
-        roots = [
-            root
-            for index, root in enumerate(roots)
-            if all(os.path.relpath(root, other).startswith("..") for other in roots[:index])
-        ]
+        roots = [root for index, root in enumerate(roots) if not any(is_within(root, other) for other in roots[:index])]
         self._folders = [*sorted(playbook_folders), *roots]
         self._files = [file for root in roots for file in _files(repository, root)]
         for file in self._files:

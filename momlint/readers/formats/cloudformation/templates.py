@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.drives import is_within
 from momlint.base.read_cache import Parsed
 from momlint.base.screening import NameTest
 from momlint.readers.formats.cloudformation import HAS_NESTED_STACK, NESTING
@@ -120,7 +121,7 @@ class Templates:
         shared = {file: len(os.path.commonprefix([parts[::-1], file.split("/")[::-1]])) for file in files}  # noqa: RUF071
         longest = max(shared.values(), default=0)
         files = [file for file in files if shared[file] == longest]
-        below = [file for file in files if not os.path.relpath(file, folder_of(parent)).startswith("..")]
+        below = [file for file in files if is_within(file, folder_of(parent))]
         return below or files
 
     def _by_name(self, near: str) -> dict[str, list[str]]:

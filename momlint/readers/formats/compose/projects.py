@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 
 from momlint.base.access import Access
+from momlint.base.drives import nearness
 from momlint.base.labels import reserve
 from momlint.findings import Problem
 from momlint.readers.formats.compose import profiles, replicas, selection
@@ -119,14 +119,10 @@ def _attach_external_networks(projects: list[Project]) -> None:
             networks = dict(service.networks)
             for name in sorted(networks.keys() & owners.keys()):
                 hosts = networks.pop(name)
-                shared = {network: _shared_length(project.file, owner.file) for network, owner in owners[name].items()}
+                shared = {network: nearness(project.file, owner.file) for network, owner in owners[name].items()}
                 nearest = max(shared.values())
                 for network, owner in owners[name].items():
                     if shared[network] == nearest:
                         networks[network] = hosts
                         project.texts.update(owner.texts | project.texts)
             service.networks = networks
-
-
-def _shared_length(first: str, second: str) -> int:
-    return len(os.path.commonpath([os.path.abspath(first), os.path.abspath(second)]))

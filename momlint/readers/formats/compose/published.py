@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 
+from momlint.base.drives import nearness
 from momlint.readers.formats.compose.build_commands import ImageBuild
 from momlint.readers.formats.compose.build_index import DeclaredBuild, builds_below, mentions_product, short_name
 from momlint.readers.formats.compose.sources import Sources
@@ -85,7 +86,7 @@ def _rank(stated: DeclaredBuild, image: Scalar) -> tuple[int, bool, bool]:
     """Prefer a near file, then an exact name, then the same folder."""
     first, second = (os.path.dirname(os.path.abspath(file)) for file in (stated.file, image.source.file))
     is_exact = _parts(_UNKNOWN.sub("$", stated.build.image)) == _parts(_UNKNOWN.sub("$", image.value))
-    return len(os.path.commonpath([first, second])), is_exact, first == second
+    return nearness(first, second), is_exact, first == second
 
 
 def _section(build: ImageBuild, at: Scalar) -> Table:

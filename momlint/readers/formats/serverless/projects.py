@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Mapping, Sequence
 
 from momlint.base.access import Access
+from momlint.base.drives import is_within
 from momlint.base.phrasing import phrase
 from momlint.readers.formats.callers import files_matching
 from momlint.readers.formats.cloudformation.intrinsics import TemplateStack
@@ -97,7 +97,7 @@ def _note_program(project: Project, source: PackagingFile, access: Access) -> No
     """Report a service that is a program, if it or a module in its folder has a link."""
     if not re.search(_IN_PROGRAM, source.text.text):
         modules = (file for file in files_matching(_IN_MODULE, source.file, access) if file.endswith(("js", ".ts")))
-        if all(os.path.relpath(file, source.folder).startswith("..") for file in modules):
+        if not any(is_within(file, source.folder) for file in modules):
             return
     key = re.search(r"""\bservice(?=["']?\s*:)""", source.text.text)
     span = source.text.span(*key.span()) if key else source.text.span(0, 1)

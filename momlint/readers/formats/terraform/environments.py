@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
+from momlint.base.drives import is_within
 from momlint.readers.formats.terraform.declarations import Declarations
 from momlint.readers.formats.terraform.evaluation import RootEvaluation
 from momlint.readers.formats.terraform.invocations import MAX_ENVIRONMENTS, Invocations, invocations
@@ -158,7 +159,7 @@ class _Files:
         return {name for file in files for name in self._sets[file]}
 
     def _shared_above(self, file: str) -> list[str]:
-        return [shared for shared in self._shared if not os.path.relpath(file, folder_of(shared)).startswith("..")]
+        return [shared for shared in self._shared if is_within(file, folder_of(shared))]
 
     def _combinations(self, chosen: tuple[str, ...], rest: Sequence[str]) -> Iterator[tuple[str, ...]]:
         """Yield the sets of two or more files that assign different variables, so that they may be passed together."""

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from momlint.base.access import Access
+from momlint.base.drives import is_within, relative_path
 from momlint.readers.formats.callers import CachedSearch, assignments, files_matching_below
 from momlint.readers.formats.filesystem import exists, root_of
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
@@ -76,7 +77,7 @@ def invocations(module: Declarations, variable_files: Mapping[str, bool], files:
         if "-var" in text and _TERRAFORM.search(text):
             for name in _VALUE_OPTION.findall(text):
                 result.options.update(dict.fromkeys([name] if name else declared, file))
-            folders = (module.folder, folder_of(file), os.path.relpath(files.access.root_for(file)))
+            folders = (module.folder, folder_of(file), relative_path(files.access.root_for(file)))
             for words, is_certain in _file_options(text):
                 for named in _resolved(words, folders, variable_files, files):
                     result.file_lists[named] = is_certain or result.file_lists.get(named, False)
@@ -90,7 +91,7 @@ def _sets(name: str, text: str) -> bool:
 def _serves_another_module(file: str, text: str, module: Declarations, files: ModuleFiles) -> bool:
     """Return whether a file lies in another module that is not above `module`, and never names its folder."""
     folder, module_folder = os.path.abspath(folder_of(file)), os.path.abspath(module.folder)
-    if os.path.commonpath([folder, module_folder]) == folder or os.path.basename(module_folder) in text:
+    if is_within(module_folder, folder) or os.path.basename(module_folder) in text:
         return False
     return not file.endswith(MODULE_SUFFIXES) and bool(files.find(folder_of(file), "*.tf"))
 

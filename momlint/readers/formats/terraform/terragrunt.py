@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.drives import is_within
 from momlint.readers.formats.callers import CachedSearch, assignments, files_matching_below
 from momlint.readers.formats.filesystem import root_of
 from momlint.readers.formats.terraform.declarations import Declarations
@@ -120,7 +121,7 @@ def _texts_above(file: str, texts: Mapping[str, str]) -> dict[str, str]:
 
 
 def _is_above(other: str, file: str) -> bool:
-    return not os.path.relpath(file, folder_of(other)).startswith("..")
+    return is_within(file, folder_of(other))
 
 
 def _evaluate(unit: _UnitTexts, module: Declarations, run: RootEvaluation) -> TerragruntUnit:

@@ -6,6 +6,7 @@ import contextlib
 import os
 from collections.abc import Iterator
 
+from momlint.base.drives import nearness
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepository
 from momlint.readers.formats.kubernetes.kustomize.generators import generate
@@ -22,12 +23,10 @@ def stores(repository: ManifestRepository, reference: Table, user: str) -> list[
     These are the nearest definitions, and those in overlays of `user`. An encrypted object has no known content.
     """
     definitions = [*_definitions(repository, reference.string("kind") or "ConfigMap", reference.string("name"))]
-    nearness = {
-        file: len(os.path.commonpath([os.path.abspath(file), os.path.abspath(user)])) for file, _ in definitions
-    }
+    shared = {file: nearness(file, user) for file, _ in definitions}
     overlays = tuple(f"{folder}/" for folder in overlays_of(repository, user))
-    nearest = max(nearness.values(), default=0)
-    return [data for file, data in definitions if nearness[file] == nearest or file.startswith(overlays)]
+    nearest = max(shared.values(), default=0)
+    return [data for file, data in definitions if shared[file] == nearest or file.startswith(overlays)]
 
 
 def overlays_of(repository: ManifestRepository, file: str) -> list[str]:

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import Final, NamedTuple
 
+from momlint.base.drives import nearness
 from momlint.readers.formats.filesystem import ContainerFiles, below
 from momlint.readers.formats.model import BuildContext
 from momlint.readers.products.applications.files.finding import folder_entries
@@ -109,7 +110,7 @@ def _of_image(launch: Launch, modules: Sequence[Module], *, is_runtime: bool) ->
     file = _absolute(service.container.service.file)
     for name in names:
         named = [module for module in modules if name in module.names]
-        depths = [len(os.path.commonpath([file, module.absolute_folder])) for module in named]
+        depths = [nearness(file, module.absolute_folder) for module in named]
         yield [module for module, depth in zip(named, depths, strict=True) if depth == max(depths)]
 
 

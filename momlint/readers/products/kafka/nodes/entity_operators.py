@@ -5,11 +5,11 @@ These checks run when the cluster has its requests, because other projects may a
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from momlint.base.drives import nearness
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem, Related
 from momlint.readers.checks.certainty import graded
@@ -73,11 +73,6 @@ def _login_of(user: ApiRequest) -> Related:
     assert isinstance(user.body, Table)
     login = user.body.at["authentication"]
     return Related(login.source.file, login.span, "the user's type of login")
-
-
-def nearness(first: str, second: str) -> int:
-    """Return a number that grows with the part of their paths that two files share."""
-    return len(os.path.commonpath([os.path.abspath(first), os.path.abspath(second)]))
 
 
 def _is_nearest(cluster: DeclaredCluster, operators: EntityOperators, request: ApiRequest) -> bool:

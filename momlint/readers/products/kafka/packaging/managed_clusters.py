@@ -9,6 +9,7 @@ import os
 import re
 from typing import Any, Final
 
+from momlint.base.drives import relative_path
 from momlint.readers.formats.config_services import symbolic_host
 from momlint.readers.formats.terraform.resources import ResourceInstance
 from momlint.readers.formats.terraform.values import Unknown
@@ -53,4 +54,4 @@ def is_managed(address: str) -> bool:
 
 def _server(folder: str, *names: str) -> str:
     """Return a symbolic address. It names the folder, because each root module creates its own clusters."""
-    return f"{symbolic_host('-'.join([os.path.relpath(folder or os.curdir), *names, _SUFFIX]))}:{_PORT}"
+    return f"{symbolic_host('-'.join([relative_path(folder or os.curdir), *names, _SUFFIX]))}:{_PORT}"

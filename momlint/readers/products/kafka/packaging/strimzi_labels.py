@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from momlint.base.drives import nearness
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.admission.refusals import is_test_data
 from momlint.readers.formats.kubernetes.discovery.inventory import inventory_of, listed_elsewhere
@@ -16,7 +17,6 @@ from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.products.kafka.model.acls import is_unknown
 from momlint.readers.products.kafka.model.declared import STRAYS, TOPICS, USERS
-from momlint.readers.products.kafka.nodes.entity_operators import nearness
 from momlint.readers.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, GROUP, cluster_name, stated, table_at
 from momlint.source.values import Scalar, Table, folder_of, text_at
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from momlint.base.drives import nearness
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
 from momlint.readers.formats.kubernetes.admission.refusals import is_built, is_final, is_placeholder
 from momlint.readers.formats.kubernetes.discovery.inventory import ListedObject, inventory_of, listed_elsewhere
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
-from momlint.readers.products.kafka.nodes.entity_operators import nearness
 from momlint.readers.products.kafka.packaging.strimzi_fields import CLUSTER_LABEL, GROUP, cluster_name, table_at
 from momlint.source.values import folder_of, text_at
 

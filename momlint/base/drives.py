@@ -1,0 +1,28 @@
+"""Compares paths that may be on different Windows drives, for which `os.path` raises `ValueError`."""
+
+from __future__ import annotations
+
+import os
+
+
+def relative_path(path: str | os.PathLike[str], start: str | os.PathLike[str] = os.curdir) -> str:
+    """Return `path` relative to the folder `start`, or absolute if it is on another drive. The separator is ``/``."""
+    try:
+        named = os.path.relpath(path, start or os.curdir)
+    except ValueError:
+        named = os.path.abspath(path)
+    return named.replace(os.sep, "/")
+
+
+def is_within(path: str, folder: str) -> bool:
+    """Return whether `path` is `folder` or lies below it. Symbolic links are not resolved."""
+    relative = relative_path(path, folder)
+    return not os.path.isabs(relative) and relative.partition("/")[0] != os.pardir
+
+
+def nearness(first: str, second: str) -> int:
+    """Return the length of the absolute path that two paths share. It is 0 for different drives."""
+    try:
+        return len(os.path.commonpath([os.path.abspath(first), os.path.abspath(second)]))
+    except ValueError:
+        return 0
