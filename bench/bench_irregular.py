@@ -107,9 +107,9 @@ class Benchmark:
         for name in ("trace", "why"):
             run = command(CHECKOUT, path, self.limit, name, "--from", "core-1-a", "--to", "edge-4-15-33")
             self.record(name, run, "exit 0", check=checked)
-        self.record("--certificate", check(CHECKOUT, path, self.limit, "--certificate", "proof.json"), "proved")
-        verified = command(CHECKOUT, path.with_name("proof.json"), self.limit, "verify-certificate")
-        self.record("verify-certificate", verified, "exit 0")
+        self.record("--certificate", check(CHECKOUT, path, self.limit, "--certificate", "proof.cert"), "proved")
+        verified = command(CHECKOUT, path.with_name("proof.cert"), self.limit, "verify")
+        self.record("verify", verified, "exit 0")
         self.record("plan", self.plan(path), "exit 0")
         self.record("check of the plan", check(CHECKOUT, path, self.limit), "proved")
 

@@ -61,20 +61,20 @@ class Routed:
         steps = self.rng.sample(range(5), 3 if self.shape == "double" else 2)
         return [self.hubs[(first + step) % len(self.hubs)] for step in steps]
 
-    def link(self, one: str, other: str, least_ms: int, most_ms: int) -> str:
+    def link(self, first: str, second: str, least_ms: int, most_ms: int) -> str:
         latency = self.rng.uniform(least_ms, most_ms)
         cost = "" if self.shape in BUDGETED else f", cost: {self.rng.randint(10, 99)}"
-        return f"  - {{between: [{one}, {other}], latency_ms: {latency:.1f}{cost}}}"
+        return f"  - {{between: [{first}, {second}], latency_ms: {latency:.1f}{cost}}}"
 
     def links(self) -> Iterator[str]:
-        for one, other in combinations(CORES, 2):
-            yield self.link(one, other, 5, 30)
+        for first, second in combinations(CORES, 2):
+            yield self.link(first, second, 5, 30)
         for hub, next_hub in pairwise([*self.hubs, self.hubs[0]]):
             for neighbour in (next_hub, *self.rng.sample(CORES, 2)):
                 yield self.link(hub, neighbour, 2, 20)
         for number, (row, (*mains, standby)) in enumerate(zip(self.rows, self.homes, strict=True)):
-            for one, other in pairwise(row):
-                yield self.link(one, other, 1, 5)
+            for first, second in pairwise(row):
+                yield self.link(first, second, 1, 5)
             for hub in mains:
                 yield self.link(row[0], hub, 1, 25)
             is_wrong = self.has_mistake and number == self.wrong

@@ -27,8 +27,8 @@ def worst_latency(text: str) -> float:
 
     latencies = {}
     for link in topology["links"]:
-        one, other = map(index.__getitem__, link["between"])
-        latencies[one, other] = latencies[other, one] = link["latency_ms"]
+        first, second = map(index.__getitem__, link["between"])
+        latencies[first, second] = latencies[second, first] = link["latency_ms"]
     tail, head = np.array(sorted(latencies), np.int32).T
     latency = np.array([latencies[ends] for ends in sorted(latencies)])
     graph = csr_array((latency, (tail, head)), shape=(len(index), len(index)))
