@@ -76,3 +76,15 @@ def test_a_walkthrough_prints_the_documented_output(
                 assert after.body.rstrip() == program.stdout.rstrip(), f"{name(path)}:{step.line}"
             done += 1
     assert done, "a page with files runs something on them"
+
+
+def test_the_estate_guide_ends_with_the_files_of_its_example(tmp_path):
+    walk = Walk(tmp_path, "")
+    for step in steps(CHECKOUT / "docs/guides/build-an-estate.md"):
+        if step.title:
+            walk.save(step.language, step.title, step.body)
+
+    def contents(folder):
+        return {file.relative_to(folder): file.read_text(encoding="utf-8") for file in folder.rglob("*.*")}
+
+    assert contents(tmp_path) == contents(CHECKOUT / "examples/retail")

@@ -176,8 +176,8 @@ class TestTriangle:
         assert verdict.failing.tolist() == np.array([(colour * 3 + dest) * 3 + source]).tolist()
 
 
-#: A model of every broker pair of an estate is too large for NuSMV.
-SMALL_EXAMPLES = [path for path in EXAMPLES.rglob("*.yaml") if path.parent.name != "estates"]
+#: A model of every broker pair of an estate is too large for NuSMV. `retail` takes its links from a deployment.
+SMALL_EXAMPLES = [path for path in EXAMPLES.rglob("*.yaml") if path.parent.name not in ("estates", "retail")]
 
 
 @pytest.mark.slow
