@@ -262,12 +262,15 @@ def clean(cache_dir: CacheDir = None) -> None:
     write(f"Removed {counted(remove_entries(folder) if folder else 0, 'cache entry', 'cache entries')}.\n")
 
 
-@help_layout("format", "exclude", "render", "values", "var")
+@help_layout("format", "verbose", "exclude", "render", "values", "var")
 @takes("exclude", "no_respect_gitignore", "config", *PLACEHOLDERS, "root", "max_file_mb")
 def inspect(
     arguments: Arguments,
     paths: Paths = None,
     format: TextOrJson = "text",
+    verbose: Annotated[
+        bool, typer.Option("--verbose", help="List every broker and link, instead of a summary of each entry.")
+    ] = False,
 ) -> None:
     """Show the deployments, brokers and links that momlint finds.
 

@@ -12,11 +12,13 @@ from momlint.base.nouns import BROKER
 from momlint.base.phrasing import counted
 from momlint.cli import exits
 from momlint.cli.console import complain, read_stdin, write
+from momlint.cli.information.inspected_entries import EntrySummary
 from momlint.cli.information.inspected_resources import ManagedResources
 from momlint.cli.outputs import note_printer
 from momlint.findings.census import CensusEntry, in_order
 from momlint.findings.masking import mask, mask_data
 from momlint.findings.verdict import Standing
+from momlint.model.topology import LoadedTopology
 from momlint.readers.inputs.opened import Opened
 from momlint.readers.inputs.overview import BrokerInfo, InputInfo, LinkInfo, Overview, census_of, overviews
 from momlint.report.census import entry_object
@@ -38,6 +40,8 @@ class _Deployment(NamedTuple):
     resources: ManagedResources
     clusters: Sequence[ClusterInfo] = ()
     clients: Sequence[ClientInfo] = ()
+    #: The topology, if its file has entries that stand for many brokers, links or topics.
+    expanded: LoadedTopology | None = None
 
 
 def inspect(arguments: Arguments) -> int:
@@ -58,7 +62,7 @@ def inspect(arguments: Arguments) -> int:
         data = mask_data({"version": VERSION, "deployments": described, "workloads": workloads})
         write(json_printable(json.dumps(data, ensure_ascii=False, indent=2) + "\n"))
     else:
-        texts = [_as_text(deployment) for deployment in deployments]
+        texts = [_as_text(deployment, verbose=arguments.verbose) for deployment in deployments]
         if census:
             texts.append(_census_lines(census, names_deployments=len(deployments) > 1))
         write("\n".join("".join(printable(mask(line)) + "\n" for line in lines) for lines in texts))
@@ -75,12 +79,17 @@ def _deployments(opened: Opened) -> Iterator[_Deployment]:
         link_conditions = [conditions[link.topology].of(link.id) for link in links]
         clusters = [cluster for loaded in topologies for cluster in cluster_infos(opened, loaded)]
         clients = [client for loaded in topologies for client in client_infos(opened, loaded)]
-        yield _Deployment(overview._replace(links=links), link_conditions, resources, clusters, clients)
+        expanded = topologies[0] if len(topologies) == 1 and _is_short_file(topologies[0]) else None
+        yield _Deployment(overview._replace(links=links), link_conditions, resources, clusters, clients, expanded)
+
+
+def _is_short_file(loaded: LoadedTopology) -> bool:
+    return loaded.configuration is None and loaded.topology is not None and loaded.topology.is_expanded
 
 
 def _as_json(deployment: _Deployment) -> dict[str, object]:
     """Return the JSON object of a deployment. The keys ``clusters`` and ``clients`` are omitted if empty."""
-    overview, conditions, resources, clusters, clients = deployment
+    overview, conditions, resources, clusters, clients, _ = deployment
     return {
         "name": overview.name,
         "grouped_by": overview.grouped_by,
@@ -103,12 +112,15 @@ def _link_as_json(link: LinkInfo, conditions: Sequence[CheckedCondition]) -> dic
     return data
 
 
-def _as_text(deployment: _Deployment) -> Iterator[str]:
+def _as_text(deployment: _Deployment, *, verbose: bool) -> Iterator[str]:
     """Yield a deployment's heading, then the lines for its nodes, links, clusters, stores, clients and inputs."""
-    overview, _, resources, clusters, clients = deployment
+    overview, _, resources, clusters, clients, expanded = deployment
     yield f"Deployment {overview.name} ({overview.grouped_by}): {'complete' if overview.complete else 'incomplete'}"
-    yield from _node_lines(overview.brokers, resources)
-    yield from _link_lines(deployment)
+    if expanded is None or verbose:
+        yield from _node_lines(overview.brokers, resources)
+        yield from _link_lines(deployment)
+    else:
+        yield from EntrySummary(expanded).lines()
     cluster_rows = [(cluster.name, cluster.member_words) for cluster in clusters if cluster.has_several_members]
     if cluster_rows:
         yield from _table("cluster", cluster_rows)
@@ -122,6 +134,8 @@ def _as_text(deployment: _Deployment) -> Iterator[str]:
         yield from _table("store", store_rows)
     yield from _client_lines(clients)
     yield from _table("input", [(input_.file, str(input_.status), input_.reason) for input_ in overview.inputs])
+    if expanded is not None and not verbose:
+        yield "  `--verbose` lists every broker, and each direction of every link."
 
 
 def _census_lines(census: Sequence[CensusEntry], *, names_deployments: bool) -> Iterator[str]:

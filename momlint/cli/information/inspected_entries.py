@@ -1,0 +1,118 @@
+"""Sums up each written entry of a topology file, for ``momlint inspect``."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+
+from momlint.base.columns import aligned
+from momlint.base.phrasing import counted, listed
+from momlint.findings import Place
+from momlint.model.topology import LoadedTopology, Topic
+from momlint.model.topology.written_entries import WrittenEntry, written_entries
+
+_VALUES_SHOWN = 6
+#: Up to this many brokers with the fewest links are named.
+_OUTLIERS_SHOWN = 3
+
+
+class EntrySummary:
+    """The entries of one topology."""
+
+    def __init__(self, loaded: LoadedTopology) -> None:
+        assert loaded.topology is not None
+        self._loaded, self._topology = loaded, loaded.topology
+        self._entries = written_entries(loaded)
+        self._entry_of = {broker: entry for entry in self._entries.brokers for broker in entry.members}
+
+    def lines(self) -> Iterator[str]:
+        """Yield a table each for the brokers, the links and the topics."""
+        yield from self._broker_lines()
+        yield from self._link_lines()
+        if self._topology.topics:
+            yield from self._topic_lines()
+
+    def _broker_lines(self) -> Iterator[str]:
+        yield f"  {counted(len(self._topology.brokers), 'broker')}"
+        degrees = self._degrees(range(len(self._topology.links)))
+        rows = []
+        for entry in self._entries.brokers:
+            size = counted(len(entry.members), "broker")
+            rows.append((entry.label, self._location(entry.place), size, self._links_each(entry, degrees)))
+        for entry, heading in zip(self._entries.brokers, aligned(rows), strict=True):
+            yield f"    {heading}"
+            if variables := entry.variables():
+                yield "      " + "; ".join(f"{name}: {_values(values)}" for name, values in variables.items())
+
+    def _link_lines(self) -> Iterator[str]:
+        yield f"  {counted(len(self._topology.links), 'link')}"
+        entries = self._entries.links
+        rows = [(entry.label, self._location(entry.place), counted(len(entry.members), "link")) for entry in entries]
+        for entry, heading in zip(entries, aligned(rows), strict=True):
+            yield f"    {heading}"
+            if len(entry.members) > 1:
+                degrees = self._degrees(entry.members)
+                ends = {self._entry_of[broker].place: self._entry_of[broker] for broker in degrees}
+                clauses = [f"{end.label}: {self._links_each(end, degrees)}" for end in ends.values()]
+                if len(clauses) > _VALUES_SHOWN:
+                    clauses[_VALUES_SHOWN:] = [f"and {len(clauses) - _VALUES_SHOWN:,} more"]
+                yield "      " + "; ".join(clauses)
+
+    def _topic_lines(self) -> Iterator[str]:
+        yield f"  {counted(len(self._topology.topics), 'requirement')}"
+        by_entry: dict[Place, list[Topic]] = {}
+        for topic in self._topology.topics:
+            by_entry.setdefault(self._loaded.origins.written(topic.place), []).append(topic)
+        rows = []
+        for place, topics in by_entry.items():
+            label = str(place.path[-1]) if place.section == "topics" else topics[0].name
+            counts = [counted(sum(topic.routes for topic in topics), "route")]
+            if len(topics) > 1:
+                counts.insert(0, counted(len(topics), "requirement"))
+            if forbidden := sum(topic.forbidden_routes for topic in topics):
+                counts.append(counted(forbidden, "forbidden route"))
+            rows.append((label, self._location(place), ", ".join(counts)))
+        yield from (f"    {line}" for line in aligned(rows))
+
+    def _degrees(self, links: Iterable[int]) -> Counter[int]:
+        """Count those of some links that end at each broker."""
+        degrees: Counter[int] = Counter()
+        for index in links:
+            link = self._topology.links[index]
+            degrees.update((link.tail, link.head))
+        return degrees
+
+    def _links_each(self, entry: WrittenEntry, degrees: Counter[int]) -> str:
+        """Say how many links the brokers of an entry have, and name the few that have fewer than the rest."""
+        counts = [degrees[broker] for broker in entry.members]
+        fewest, most = min(counts), max(counts)
+        if fewest == most:
+            return counted(most, "link") + (" each" if len(counts) > 1 else "")
+        outliers = [self._topology.brokers[broker].id for broker in entry.members if degrees[broker] == fewest]
+        named = listed(outliers, plain=True) if len(outliers) <= _OUTLIERS_SHOWN else counted(len(outliers), "broker")
+        return f"{fewest:,} to {counted(most, 'link')} each ({fewest:,} at {named})"
+
+    def _location(self, place: Place) -> str:
+        file, span, _ = self._loaded.locate_entry(place.key)
+        return f"{file}:{span.start.line}"
+
+
+def _values(values: Sequence[str]) -> str:
+    """List the values of a variable, with a range for three or more consecutive numbers."""
+    runs: list[list[str]] = []
+    for value in values:
+        if runs and _follows(value, runs[-1][-1]):
+            runs[-1].append(value)
+        else:
+            runs.append([value])
+    words: list[str] = []
+    for run in runs:
+        words += [f"{run[0]}..{run[-1]}"] if len(run) > 2 else run
+    if len(words) > _VALUES_SHOWN:
+        return f"{', '.join(words[:_VALUES_SHOWN])}, … ({len(values):,} values)"
+    return ", ".join(words)
+
+
+def _follows(value: str, previous: str) -> bool:
+    is_number = previous.isdecimal() and len(previous) < 20  # `int` refuses a very long text.
+    return is_number and value == str(int(previous) + 1).zfill(len(previous))
