@@ -12,7 +12,7 @@ from itertools import islice
 from typing import Final
 
 from momlint.findings import CheckedRequirement
-from momlint.findings.verdict import ExemptRoute, RequiredClient
+from momlint.findings.verdict import MAX_EXEMPTIONS, ExemptRoute, RequiredClient
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topic, Topology
 
@@ -29,8 +29,6 @@ _NEEDED_SECTIONS: Final = (
     "failures.tolerate",
 )
 _NO_CODES: Final = frozenset[str]()
-#: The most exempt routes that one topology names. Their count includes the others.
-MAX_EXEMPTIONS: Final = 5_000
 
 
 class Ledger:

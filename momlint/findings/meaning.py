@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 from typing import NamedTuple
 
-from momlint.findings.verdict import Condition, Property
+from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, Condition, Property
 
 _REPEATS = frozenset({Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM})
 
@@ -70,6 +70,11 @@ class Meaning(NamedTuple):
     def is_acceptable(self) -> bool:
         """Return whether hiding the finding or lowering its severity restores the proof."""
         return bool(self.accepted_as)
+
+    @property
+    def fails_unless_accepted(self) -> bool:
+        """Return whether the properties in `doubts` fail, unless the user accepts that some routes are exempt."""
+        return self.accepted_as == ACCEPTED_EXEMPTIONS
 
     @property
     def affects_verdict(self) -> bool:

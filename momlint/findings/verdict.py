@@ -225,6 +225,8 @@ class ExemptRoute(NamedTuple):
     reason: ExemptionReason
 
 
+#: The most exempt routes that one topology names. Their count includes the others.
+MAX_EXEMPTIONS = 5_000
 #: The condition that accepted findings exempt some routes.
 ACCEPTED_EXEMPTIONS = "accepted-exemptions"
 #: The condition that every run with ``--base`` assumes.

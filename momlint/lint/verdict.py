@@ -85,7 +85,7 @@ def _property_states(proof: Proof, summary: Summary, findings: Sequence[Finding]
         if name in refuting or name in proof.violated:
             yield PropertyState(name, State.FAILS, _evidence(refuting[name]), *credit)
         elif name in doubting:
-            yield PropertyState(name, State.DOUBTED, _evidence(doubting[name]), *credit)
+            yield PropertyState(name, _state_of_doubts(doubting[name]), _evidence(doubting[name]), *credit)
         elif name not in expected:
             continue
         elif summary.undecided or unanswered:
@@ -96,6 +96,11 @@ def _property_states(proof: Proof, summary: Summary, findings: Sequence[Finding]
             yield PropertyState(name, State.UNCHECKED, (), *credit)
         else:
             yield PropertyState(name, State.HOLDS, (), *credit)
+
+
+def _state_of_doubts(findings: Iterable[Finding]) -> State:
+    """Return the state that some doubting findings give. The accepted ones are not among them."""
+    return State.FAILS if any(finding.meaning.fails_unless_accepted for finding in findings) else State.DOUBTED
 
 
 def _doubted(finding: Finding, proof: Proof) -> set[Property]:
@@ -135,7 +140,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
         if refuting or (entry.violated and summary.complete):
             state, reason, evidence = State.FAILS, _reason(refuting, by_code), _evidence(refuting)
         elif doubting:
-            state, reason, evidence = State.DOUBTED, _reason(doubting, by_code), _evidence(doubting)
+            state, reason, evidence = _state_of_doubts(doubting), _reason(doubting, by_code), _evidence(doubting)
         elif entry.undecided:
             state, reason, evidence = State.UNDECIDED, entry.undecided, unanswered
         elif not summary.complete:
@@ -299,8 +304,8 @@ def _reported_status(status: Status, reported: Sequence[Finding], *, fails_on_wa
 def why_uncertifiable(requirements: Iterable[RequirementState]) -> str:
     """Describe the first requirement that fails or is in doubt. Return an empty string if there is none."""
     for entry in requirements:
-        is_doubted = entry.state is State.DOUBTED and not all(evidence.is_acceptable for evidence in entry.findings)
-        if entry.state is State.FAILS or is_doubted:
+        is_acceptable = bool(entry.findings) and all(evidence.is_acceptable for evidence in entry.findings)
+        if entry.state in (State.FAILS, State.DOUBTED) and not is_acceptable:
             outcome = "fails" if entry.state is State.FAILS else "is in doubt"
             return f"{entry.file}:{entry.line}: the requirement `{entry.topic}` {outcome}: {entry.reason}"
     return ""

@@ -9,6 +9,7 @@ from typing import Final
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, ProvedStatement, Report
 from momlint.findings.verdict import (
+    MAX_EXEMPTIONS,
     Property,
     SolverCheck,
     State,
@@ -215,10 +216,21 @@ def _routed_scope(scenarios: int, proof: Proof) -> str:
 def _exemptions(report: Report, *, is_brief: bool) -> Iterator[str]:
     # The proof also counts the routes that have no entry, but counts a route only once if several topics use it.
     exempt = max(sum(requirement.exempt for requirement in report.verdict.requirements), report.proof.exempt_routes)
-    if exempt == 1 or (exempt and is_brief):
-        yield f"{counted(exempt, 'route is', 'routes are')} exempt in {_exempting_scenario(report.verdict, exempt)}."
-    elif exempt:
-        yield f"{exempt:,} routes are exempt, counted once for each scenario."
+    if not exempt:
+        return
+    # Both counts have a route once for each scenario, so only the list shows how many routes there are.
+    named = report.verdict.exemptions
+    subject = "1 route is" if exempt == 1 else "Some routes are"
+    if 0 < len(named) < MAX_EXEMPTIONS and report.summary.deployments <= 1:
+        # The claim about a routed topology counts a pair of brokers once for all topics.
+        is_by_topic = not _has_routed_pairs(report)
+        routes = {(route.topic if is_by_topic else None, route.publisher, route.subscriber) for route in named}
+        subject = counted(len(routes), "route is", "routes are")
+    total = "" if is_brief or exempt == 1 else f", with {exempt:,} exemptions in all"
+    if 1 < len(named) < MAX_EXEMPTIONS and all(route.reason == "tolerated-failure" for route in named):
+        yield f"{subject} exempt while an end is down{total}."
+    else:
+        yield f"{subject} exempt in {_exempting_scenario(report.verdict, exempt)}{total}."
 
 
 def _exempting_scenario(verdict: Verdict, exempt: int) -> str:

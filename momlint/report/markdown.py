@@ -98,8 +98,11 @@ def _requirement_row(alike: Sequence[RequirementState]) -> str:
     requirement = alike[0]
     location = f"<code>{plain(requirement.file)}:{requirement.line}</code>"
     remarks = [_text(requirement.reason)] if requirement.reason else []
-    if exempt := sum(entry.exempt for entry in alike):
-        remarks.append(f"{counted(exempt, 'route is', 'routes are')} exempt in a failure scenario")
+    exempt = sum(entry.exempt for entry in alike)
+    if exempt == 1:
+        remarks.append("1 route is exempt in a failure scenario")
+    elif exempt:
+        remarks.append(f"{exempt:,} exemptions, each for one route in one failure scenario")
     subject = f"<code>{plain(requirement.topic)}</code>"
     if len(alike) > 1:
         subject = f"{len(alike):,} requirements, such as {subject}"

@@ -36,7 +36,7 @@ def faults(report):
 def test_the_cut_fails_the_run_and_concerns_only_its_topic(routing, run):
     Path("t.yaml").write_text(STAR % (routing, "[oslo--bern]"))
     verdict = momlint.check("t.yaml").verdict
-    assert (verdict.status, [entry.state for entry in verdict.requirements]) == ("failed", ["doubted", "holds"])
+    assert (verdict.status, [entry.state for entry in verdict.requirements]) == ("failed", ["fails", "holds"])
     assert run("check", "t.yaml").code == 1
 
 

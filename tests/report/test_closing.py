@@ -72,7 +72,7 @@ def test_bridged_and_routed_topologies_keep_their_own_scopes() -> None:
         "Proved: 12 required routes deliver.",
         "  Scope of bridged topologies: normal operation and 2 failure scenarios.",
         "  Scope of routed topologies: normal operation.",
-        "  7 routes are exempt, counted once for each scenario.",
+        "  Some routes are exempt in a scenario, with 7 exemptions in all.",
     ]
 
 

@@ -115,7 +115,9 @@ def _effect_of(meaning: Meaning) -> str:
     clauses = []
     if meaning.refutes:
         clauses.append(f"refutes {_names(meaning.refutes)}")
-    if meaning.doubts:
+    if meaning.fails_unless_accepted:
+        clauses.append(f"refutes {_names(meaning.doubts)}")
+    elif meaning.doubts:
         clauses.append(f"puts {_names(meaning.doubts)} in doubt")
     if meaning.is_acceptable:
         return f"It {' and '.join(clauses)}, unless it is hidden or its severity is lowered."
