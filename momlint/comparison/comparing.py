@@ -136,7 +136,8 @@ class BaseComparison:
             assert self._renames is not None
             connections = ConnectionCheck(self._renames, self._kinds, options)
             broken = guarded(partial(connections.check, self._copy), self.arguments.paths[0], options)
-        for found in (renamed, broken):
+            weaker = guarded(partial(self._find_weaker_promises, options), self.arguments.paths[0], options)
+        for found in (renamed, broken, weaker):
             own.findings += found.findings
             results.append(replace(found, findings=[]))
         if self._effects is not None and self._effects.old_units:
@@ -173,6 +174,15 @@ class BaseComparison:
     def _find_renames(self, results: Sequence[FileResult], options: Options) -> FileResult:
         assert self._renames is not None
         return self._renames.check(self._units, results)
+
+    def _find_weaker_promises(self, options: Options) -> FileResult:
+        if self._copy is None or self._effects is None:
+            return FileResult()
+        if not any(isinstance(unit, str) or unit.described_by for unit in self._effects.old_units):
+            return FileResult()
+        from momlint.comparison.promises.check import find_weaker_promises
+
+        return find_weaker_promises(self._copy, self._effects.old_units, self._effects.new_units, options)
 
     def _find_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
         from momlint.comparison.regressions import Revisions, TouchedDeployments, find_regressions

@@ -64,6 +64,11 @@ class RoutedChange(NamedTuple):
     new: ComparedPath
 
 
+PromiseKind: TypeAlias = Literal[
+    "dropped-routes", "dropped-requirement", "looser-budget", "lower-tolerance", "new-exception"
+]
+
+
 @dataclass(frozen=True, slots=True)
 class Comparison:
     """All delivery changes between two topologies, ordered by kind and then by broker.

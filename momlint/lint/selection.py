@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
 
 #: The rules about a change. Only a suppression that the base lacks applies to them.
-CHANGE_RULES = frozenset(f"MOM{number}" for number in (*range(841, 849), 850, 854))
+CHANGE_RULES = frozenset(f"MOM{number}" for number in (*range(841, 849), 850, 854, 857))
 
 
 class FindingFilter:

@@ -107,3 +107,4 @@ MOM850: W renamed-on-one-side
 MOM854: E connection-broken
 MOM855: E differs-from-design
 MOM856: W not-in-configuration
+MOM857: N weaker-promise

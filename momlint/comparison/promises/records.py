@@ -1,0 +1,31 @@
+"""Defines the record of a weaker promise."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from momlint.findings import Place, Span
+from momlint.findings.change_records import PromiseKind
+from momlint.model.topology import LoadedTopology
+
+
+class Location(NamedTuple):
+    """A written entry. It is in the old version if the new one has none for it."""
+
+    file: str
+    span: Span
+    is_old: bool = False
+
+
+class Weakening(NamedTuple):
+    """One promise that is weaker or gone."""
+
+    kind: PromiseKind
+    message: str
+    location: Location
+
+
+def location_of(loaded: LoadedTopology, place: Place, *, is_old: bool = False) -> Location:
+    """Return the key of the written entry at a place."""
+    file, span, _ = loaded.locate_entry(place.key)
+    return Location(file, span, is_old)

@@ -1,0 +1,257 @@
+"""Finds the routes that a new version no longer requires or forbids, or for which it has a looser budget.
+
+A requirement is a *block*: all routes from some publishers to some subscribers. Each side is a set of bits, one for
+each name. The blocks of the new version are subtracted from each old one, so entries may be split, merged or moved.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
+from itertools import chain
+from typing import Final, NamedTuple
+
+from momlint.base.decimals import decimal_of, written
+from momlint.base.phrasing import counted, listed, phrase
+from momlint.comparison.promises.records import Location, Weakening, location_of
+from momlint.findings import Place
+from momlint.model.topology import LoadedTopology, Topic
+from momlint.model.topology.covering import TopicIndex, covers
+
+_BUDGETS: Final[Mapping[str, Callable[[Topic], float | None]]] = {
+    "`max_latency_ms`": lambda topic: topic.max_latency_ms,
+    "the normal `max_latency_ms`": lambda topic: topic.latency_budget(has_failure=False),
+    "`max_hops`": lambda topic: topic.max_hops,
+}
+
+
+class _Block(NamedTuple):
+    sources: int
+    dests: int
+
+    @property
+    def size(self) -> int:
+        """Count the routes between different ends."""
+        return self.sources.bit_count() * self.dests.bit_count() - (self.sources & self.dests).bit_count()
+
+    def shared_with(self, other: _Block) -> _Block:
+        return _Block(self.sources & other.sources, self.dests & other.dests)
+
+
+class _Requirement(NamedTuple):
+    loaded: LoadedTopology
+    topic: Topic
+    required: _Block
+    forbidden: _Block
+
+
+def _without(blocks: Sequence[_Block], others: Iterable[_Block]) -> list[_Block]:
+    """Return disjoint blocks with the routes that the `others` lack. Stop reading those when no route is left."""
+    left = [block for block in blocks if block.size]
+    if not left:
+        return []
+    for other in others:
+        parts = []
+        for block in left:
+            if block.sources & other.sources and block.dests & other.dests:
+                outside = _Block(block.sources & ~other.sources, block.dests)
+                inside = _Block(block.sources & other.sources, block.dests & ~other.dests)
+                parts += [part for part in (outside, inside) if part.size]
+            else:
+                parts.append(block)
+        left = parts
+        if not left:
+            break
+    return left
+
+
+class _Ends:
+    """Gives each broker, client and queue of both versions a bit."""
+
+    def __init__(self) -> None:
+        self._positions: dict[str, int] = {}
+
+    def bits(self, names: Iterable[str]) -> int:
+        bits = 0
+        for name in names:
+            bits |= 1 << self._positions.setdefault(name, len(self._positions))
+        return bits
+
+    def names(self, bits: int) -> list[str]:
+        return [name for name, position in self._positions.items() if bits >> position & 1]
+
+    def requirements(self, loaded: LoadedTopology) -> Iterator[_Requirement]:
+        """Yield the entries of ``topics`` that a topology file states."""
+        assert loaded.topology is not None
+        names = [broker.id for broker in loaded.topology.brokers]
+        # Thousands of entries may share one list of forbidden brokers.
+        shared: dict[int, int] = {}
+        for topic in loaded.topology.topics:
+            if loaded.kinds and loaded.source_of(topic.place).file in loaded.kinds:
+                continue
+            sources = self.bits(names[broker] for broker in topic.named_publishers)
+            sources |= self.bits(client.name for client in topic.clients_in("publishers"))
+            dests = self.bits(names[broker] for broker in topic.named_subscribers)
+            dests |= self.bits(client.name for client in topic.clients_in("subscribers"))
+            dests |= self.bits(f"{queue.name} at {names[queue.broker]}" for queue in topic.named_queues)
+            dests |= self.bits(f"{queue.name} at {names[queue.broker]}" for queue in topic.undeclared_queues)
+            never = topic.never
+            for brokers in (never.always, never.others):
+                if id(brokers) not in shared:
+                    shared[id(brokers)] = self.bits(names[broker] for broker in brokers)
+            forbidden = shared[id(never.others)] & ~self.bits(names[broker] for broker in never.subscribers)
+            forbidden |= shared[id(never.always)] | self.bits(client.name for client in topic.clients_in("never"))
+            yield _Requirement(loaded, topic, _Block(sources, dests), _Block(sources, forbidden))
+
+
+class RouteComparison:
+    """Compares the requirements of a topology with those of its successors."""
+
+    def __init__(self, old: LoadedTopology, successors: Sequence[LoadedTopology]) -> None:
+        assert old.topology is not None
+        self._old, self._topology = old, old.topology
+        self._successors = [loaded.topology for loaded in successors if loaded.topology is not None]
+        self._ends = _Ends()
+        self._before = [*self._ends.requirements(old)]
+        self._after = [requirement for loaded in successors for requirement in self._ends.requirements(loaded)]
+        self._by_name = {requirement.topic.name: requirement for requirement in self._after}
+        self._by_filter: dict[str, list[_Requirement]] = {}
+        for requirement in self._after:
+            self._by_filter.setdefault(requirement.topic.filter, []).append(requirement)
+        self._present = self._ends.bits(self._present_names())
+
+    def weakenings(self) -> Iterator[Weakening]:
+        """Yield each way in which a written entry is weaker, once for all its matches."""
+        by_entry: dict[Place, list[_Requirement]] = {}
+        for old in self._before:
+            same = self._by_name.get(old.topic.name)
+            if same is None or not same.topic.incomplete:  # Otherwise an error explains the loss.
+                by_entry.setdefault(self._old.origins.written(old.topic.place), []).append(old)
+        for place, matches in by_entry.items():
+            key = str(place.path[-1]) if place.section == "topics" else matches[0].topic.name
+            yield from self._of_entry(key, matches)
+        if not self._topology.topics and self._topology.protocol != "relay" and self._old.configuration is None:
+            yield from self._of_all_pairs()
+
+    def _of_entry(self, key: str, matches: Sequence[_Requirement]) -> Iterator[Weakening]:
+        dropped: list[_Block] = []
+        allowed: list[_Block] = []
+        kept: list[tuple[_Requirement, list[_Block]]] = []
+        for old in matches:
+            lost = _without([old.required], (new.required for new in self._covering(old)))
+            dropped += lost
+            kept.append((old, _without([old.required], lost)))
+            # A broker that is gone neither sends nor gets a forbidden message.
+            forbidden = old.forbidden.shared_with(_Block(self._present, self._present))
+            allowed += _without([forbidden], (new.forbidden for new in self._covering(old)))
+        if dropped:
+            message = phrase("routes-dropped", key=key, routes=self._describe(dropped))
+            yield Weakening("dropped-routes", message, self._location(matches))
+        if allowed:
+            message = phrase("routes-allowed", key=key, routes=self._describe(allowed))
+            yield Weakening("new-exception", message, self._location(matches))
+        yield from self._looser_budgets(key, kept)
+        volatile: list[_Block] = []
+        for old, blocks in kept:
+            if old.topic.durable:
+                volatile += _without(blocks, (new.required for new in self._covering(old) if new.topic.durable))
+        if volatile:
+            message = phrase("durable-dropped", key=key, routes=self._describe(volatile))
+            yield Weakening("dropped-requirement", message, self._location(matches))
+
+    def _looser_budgets(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
+        reported: set[tuple[object, ...]] = set()
+        for setting, budget_of in _BUDGETS.items():
+            looser: list[_Block] = []
+            changes: dict[tuple[float, float], _Requirement] = {}
+            for old, blocks in kept:
+                before = budget_of(old.topic)
+                if before is None:
+                    continue
+                as_tight = (new.required for new in self._covering(old) if _limit(budget_of(new.topic)) <= before)
+                if left := _without(blocks, as_tight):
+                    looser += left
+                    applying = (new for new in self._covering(old) if new.required.shared_with(left[0]).size)
+                    tightest = min(applying, key=lambda new: _limit(budget_of(new.topic)))
+                    changes.setdefault((before, _limit(budget_of(tightest.topic))), tightest)
+            # One number sets both latency budgets.
+            identity = (setting == "`max_hops`", *changes, *looser)
+            if not looser or identity in reported:
+                continue
+            reported.add(identity)
+            steps = listed([f"from {_number(low)} to {_number(high)}" for low, high in changes], plain=True)
+            message = phrase("budget-loosened", key=key, setting=setting, steps=steps, routes=self._describe(looser))
+            first = next(iter(changes.values()))
+            yield Weakening("looser-budget", message, location_of(first.loaded, first.topic.place))
+
+    def _of_all_pairs(self) -> Iterator[Weakening]:
+        """Compare a routed topology without topics, which requires a route between any two brokers."""
+        required = [new.required for new in self._after]
+        for topology in self._successors:
+            if not topology.topics:
+                brokers = self._ends.bits(broker.id for broker in topology.brokers)
+                required.append(_Block(brokers, brokers))
+        brokers = self._ends.bits(broker.id for broker in self._topology.brokers)
+        if dropped := _without([_Block(brokers, brokers)], required):
+            message = phrase("pairs-dropped", routes=self._describe(dropped))
+            yield Weakening("dropped-routes", message, location_of(self._old, self._topology.place, is_old=True))
+
+    def _covering(self, old: _Requirement) -> Iterator[_Requirement]:
+        """Yield the new requirements that apply to all the messages of an old one, with the likeliest first."""
+        same, text = self._by_name.get(old.topic.name), old.topic.filter
+        if same is not None and same.topic.filter == text:
+            yield same
+        yield from self._renamed.get(old.required, ())
+        for other in self._filters.overlapping(text):
+            if covers(other, text, self._topology.syntax):
+                yield from self._by_filter[other]
+
+    @cached_property
+    def _filters(self) -> TopicIndex:
+        return TopicIndex(self._by_filter, self._topology.syntax)
+
+    @cached_property
+    def _renamed(self) -> dict[_Block, list[_Requirement]]:
+        """Return the requirements with a new name by their routes, unless links forward by name."""
+        renamed: dict[_Block, list[_Requirement]] = {}
+        if self._topology.protocol != "relay" or self._old.content is not None:
+            known = {old.topic.filter for old in self._before}
+            for new in self._after:
+                if new.topic.filter not in known:
+                    renamed.setdefault(new.required, []).append(new)
+        return renamed
+
+    def _present_names(self) -> Iterator[str]:
+        for topology in self._successors:
+            yield from chain((broker.id for broker in topology.brokers), (hop.client for hop in topology.client_hops))
+
+    def _location(self, matches: Sequence[_Requirement]) -> Location:
+        for old in matches:
+            if new := self._by_name.get(old.topic.name):
+                return location_of(new.loaded, new.topic.place)
+        return location_of(self._old, matches[0].topic.place, is_old=True)
+
+    def _describe(self, blocks: Sequence[_Block]) -> str:
+        """Count some routes, and name their ends. Blocks that share one side are described together."""
+        sources = dests = 0
+        for block in blocks:
+            sources |= block.sources
+            dests |= block.dests
+        count = counted(sum(block.size for block in blocks), "route")
+        if len({block.sources for block in blocks}) > 1 and len({block.dests for block in blocks}) > 1:
+            count += ", such as"
+            sources, dests = blocks[0]
+        if sources.bit_count() == 1:
+            dests &= ~sources
+        elif dests.bit_count() == 1:
+            sources &= ~dests
+        return f"{count} from {listed(self._ends.names(sources))} to {listed(self._ends.names(dests))}"
+
+
+def _limit(budget: float | None) -> float:
+    return math.inf if budget is None else budget
+
+
+def _number(limit: float) -> str:
+    return "no limit" if limit == math.inf else written(decimal_of(limit))

@@ -1,0 +1,35 @@
+code: MOM857
+id: weaker-promise
+title: A topology promises less than it did in the base
+severity: note
+since: "0.6.0"
+verdict:
+  fault: weaker promise
+  unaffected: The proofs cover what the topology requires now.
+why: >-
+  A topology that requires less is still proved. A mistyped tag, a deleted row or a renamed include can therefore drop
+  routes unnoticed. The rule also reports a looser budget, a lower `tolerate`, a dropped scenario and a new exception.
+  Only `check --base` runs this rule.
+remedy: >-
+  Restore the requirement if the edit was a mistake. Otherwise do nothing. The note does not fail the run, and it
+  disappears once the base has the change.
+mend: >-
+  No automatic fix: only the author knows whether the change is meant to promise less.
+base: |
+  momlint: 1
+  brokers: [oslo, bern, riga]
+  links: [[oslo, bern], [bern, riga], [riga, oslo]]
+  topics:
+    prices: {publishers: [oslo], subscribers: [bern, riga]}
+bad: |
+  momlint: 1
+  brokers: [oslo, bern, riga]
+  links: [[oslo, bern], [bern, riga], [riga, oslo]]
+  topics:
+    prices: {publishers: [oslo], subscribers: [bern]}
+good: |
+  momlint: 1
+  brokers: [oslo, bern, riga]
+  links: [[oslo, bern], [bern, riga], [riga, oslo]]
+  topics:
+    prices: {publishers: [oslo], subscribers: [riga, bern]}

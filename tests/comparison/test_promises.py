@@ -1,0 +1,111 @@
+"""Tests that ``check --base`` and ``diff`` name the same weaker promises, and that these fail neither."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.comparison.test_base import commit, repository  # noqa: F401 - a fixture
+from tests.support.repositories import run, write
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("git") is None, reason="needs git")]
+
+ROUTED = """\
+links: [[hq, "hub-*"], {between: ["shop-*", "hub-*"], latency_ms: 5}]
+"""
+BRIDGED = """\
+routing: {protocol: relay}
+links:
+  - {from: "hub-*", to: hq, topics: ["#"]}
+  - {from: "shop-*", to: hub-a, alternatives: {hub-a: [hub-b]}, latency_ms: 5, topics: ["#"]}
+"""
+TOLERATE = '{brokers: 1, among: ["hub-*"]}'
+FILES = {
+    "shops.csv": "id,kind,ms\n1,big,20\n2,big,20\n3,small,30\n",
+    "teams/stock.yaml": "momlint: 1\ntopics:\n  stock: {publishers: [{tag: big}], subscribers: [hq], max_hops: 2}\n",
+    "teams/staff.yaml": "momlint: 1\ntopics:\n  staff: {publishers: [shop-1], subscribers: [hq]}\n",
+    "topology.yaml": """\
+momlint: 1
+include: ["teams/*.yaml"]
+brokers:
+  hq:
+  "hub-{i}": {for_each: {i: [a, b]}}
+  "shop-{id}": {for_each: shops.csv, tags: ["{kind}"]}
+topics:
+  "sales/{id}": {for_each: shops.csv, publishers: ["shop-{id}"], subscribers: [hq], max_latency_ms: "{ms}"}
+failures:
+  tolerate: {brokers: 1, among: ["hub-*"]}
+""",
+}
+
+
+def weaker_promises():
+    code, out = run("check", "topology.yaml", "--base", "main", "--strict", "--engine", "graph", "--format", "json")
+    assert code == 0, out
+    return sorted(finding["message"] for finding in json.loads(out)["findings"] if finding["code"] == "MOM857")
+
+
+def start(links):
+    commit(FILES | {"topology.yaml": FILES["topology.yaml"] + links})
+
+
+def edit(file, old, new):
+    assert old in Path(file).read_text()
+    write({file: Path(file).read_text().replace(old, new)})
+
+
+@pytest.mark.parametrize("links", [ROUTED, BRIDGED], ids=["routed", "bridged"])
+@pytest.mark.parametrize(
+    ("file", "old", "new", "expected"),
+    [
+        ("shops.csv", "2,big", "2,bgi", "`stock` no longer requires 1 route from `shop-2` to `hq`"),
+        ("shops.csv", "3,small,30\n", "", "`sales/{id}` no longer requires 1 route from `shop-3` to `hq`"),
+        ("shops.csv", "30", "45", "`max_latency_ms` rises from 30 to 45, for 1 route from `shop-3` to `hq`"),
+        ("teams/stock.yaml", ", max_hops: 2", "", "`max_hops` rises from 2 to no limit, for 2 routes"),
+        ("topology.yaml", TOLERATE, "none", "no longer covers the loss of any broker among `hub-a` and `hub-b`"),
+        ("topology.yaml", 'among: ["hub-*"]', "among: [hub-a]", "the loss of any broker among `hub-b`"),
+        ("topology.yaml", "failures:", "ignore: [{code: MOM502}]\nfailures:", "ignores `MOM502`"),
+        ("topology.yaml", TOLERATE, "[{brokers: 1, among: [hub-b]}, {brokers: 1, among: [hub-a]}]", None),
+        ("teams/stock.yaml", "{tag: big}", "shop-2, shop-1", None),
+        ("shops.csv", "2,big,20\n3,small,30", "4,big,9\n3,small,25\n2,big,20", None),
+    ],
+)
+def test_an_edit_names_its_weaker_promise(links, file, old, new, expected):
+    start(links)
+    edit(file, old, new)
+    assert [expected in message for message in weaker_promises()] == ([True] if expected else [])
+
+
+def test_a_renamed_include_drops_routes_only_if_it_is_no_longer_read():
+    start(ROUTED)
+    Path("teams/staff.yaml").rename("teams/people.yaml")
+    assert weaker_promises() == []
+    Path("teams/people.yaml").rename("teams/staff.yml")
+    assert weaker_promises() == ["`staff` no longer requires 1 route from `shop-1` to `hq`"]
+    for command in ("check",):
+        assert "no longer requires 1 route" in run(command, "topology.yaml", "--base", "main", "-f", "markdown")[1]
+
+
+def test_a_scenario_is_compared_by_its_failures():
+    start(ROUTED + "colours: {green: [], red: [hq--hub-a], blue: [hub-a]}\n")
+    edit("topology.yaml", '[hq, "hub-*"]', '["hub-*", hq]')
+    edit("topology.yaml", "red: [hq--hub-a], blue: [hub-a]", "pink: [hub-a--hq]")
+    assert weaker_promises() == []
+    edit("topology.yaml", "hub-a--hq", "hub-b--hq")
+    assert weaker_promises() == ["the routes no longer have to survive the former scenario `red`"]
+
+
+def test_a_narrower_never_is_an_exception():
+    start(BRIDGED)
+    edit("teams/staff.yaml", "[hq]", '[hq], never: ["shop-*"]')
+    commit({})
+    edit("teams/staff.yaml", '"shop-*"', "shop-2")
+    assert weaker_promises() == ["`staff` no longer forbids 1 route from `shop-1` to `shop-3`"]
+
+
+def test_an_unprotected_broker_is_an_exception():
+    start(ROUTED)
+    edit("topology.yaml", '{between: ["shop-*",', "{between: [shop-3, hub-a], latency_ms: 5}, {between: [{tag: big},")
+    edit("topology.yaml", "failures:", "failures:\n  unprotected: [shop-3]")
+    assert weaker_promises() == ["`unprotected` now lets a tolerated failure cut off `shop-3`"]
