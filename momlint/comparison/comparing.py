@@ -148,7 +148,8 @@ class BaseComparison:
         own.findings = [_selected(finding, versions, options) for finding in own.findings]
         own.findings = [finding for finding in own.findings if not versions.has_new_comment(finding)]
         own.findings = connections.without_repeats(own.findings, results)
-        own.inputs = tuple({finding.file for finding in own.findings})
+        counted = {file for result in results if result.summary.files for file in result.sources}
+        own.inputs = tuple({finding.file for finding in own.findings} - counted)
         own.proof = Proof(
             assumed={BASE_RUNS: 0},
             judged_edits=self._effects.judged_edits if self._effects else 0,
