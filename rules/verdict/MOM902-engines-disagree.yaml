@@ -11,7 +11,9 @@ why: >-
   file is unchecked, but other files are still reported. No option, comment or baseline hides this finding, and momlint
   exits with code 2.
 remedy: >-
-  Please report the bug with the input files and the finding. If the engines disagree, use `--engine graph` or `--engine
-  smt` to select one. After an internal error, set `MOMLINT_DEBUG=1` to see the traceback.
+  Please report the bug to the maintainers of the repository from which you installed momlint. Send the output of
+  `momlint --version` and `python -m pip list`, your operating system, the command, and the smallest input that shows
+  the bug. Add the command's output with `MOMLINT_DEBUG=1` set, which includes the traceback. Remove any secrets first.
+  If the engines disagree, `--engine graph` or `--engine smt` shows the answer of each.
 mend: >-
   No automatic fix: this is a bug in momlint.
