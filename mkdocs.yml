@@ -136,6 +136,7 @@ nav:
   - Design:
       - Architecture: design/architecture.md
       - Proofs: design/proofs.md
+      - Bridged checks: design/bridged-checks.md
       - Large bridged estates: design/large-estates.md
       - Broker models: design/broker-models.md
       - Dependencies: design/dependencies.md
@@ -147,3 +148,4 @@ nav:
       - Add a broker product: contributing/products.md
       - Add a format: contributing/formats.md
       - Set up the test programs: contributing/test-programs.md
+      - Make a release: contributing/releases.md
