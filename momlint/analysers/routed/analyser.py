@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final, Literal
 from momlint.analysers.catalogue import SECTIONS_OF_FAMILY, rule_names
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
+from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
@@ -63,14 +64,19 @@ def read_tables(loaded: LoadedTopology, services: FleetServices) -> str | None:
 
 def analyse(loaded: LoadedTopology, request: Request) -> Analysis:
     """Build the routing model and return its analysis, without running any query yet."""
-    analysis = limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(loaded, request))
-    return analysis or _TimedOutAnalysis(loaded, request)
+    try:
+        analysis = limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(loaded, request))
+    except TooLarge as refusal:
+        return _UndecidedAnalysis(loaded, request, refusal.reason, refusal.advice)
+    return analysis or _UndecidedAnalysis(loaded, request, _time_limit_reason(request))
 
 
-class _TimedOutAnalysis:
-    """The analysis of a topology whose overlay could not be built within the time limit."""
+class _UndecidedAnalysis:
+    """The analysis of a topology whose overlay is too large, or could not be built within the time limit."""
 
-    def __init__(self, loaded: LoadedTopology, request: Request) -> None:
+    def __init__(self, loaded: LoadedTopology, request: Request, reason: str, advice: str | None = None) -> None:
+        self._reason = reason
+        self._advice = advice
         self._loaded = loaded
         self._request = request
 
@@ -86,15 +92,12 @@ class _TimedOutAnalysis:
         topology = self._loaded.topology
         assert topology is not None
         ledger = Ledger()
-        ledger.leave_undecided(_time_limit_reason(self._request))
+        ledger.leave_undecided(self._reason)
+        draft = _undecided_finding(topology.place, phrase("whether-topology-correct"), self._reason, self._request)
         outcome = Outcome(
             Summary(brokers=len(topology.brokers), links=len(topology.links), topics=len(topology.topics), undecided=1),
             Proof(requirements=ledger.records(self._loaded)),
-            [
-                _undecided_finding(
-                    topology.place, phrase("whether-topology-correct"), _time_limit_reason(self._request), self._request
-                )
-            ],
+            [replace(draft, help=self._advice or draft.help)],
         )
         if self._request.certificate_folder is not None:
             outcome.uncertified.append(f"{self._loaded.source.file}: the check was undecided")
@@ -204,6 +207,9 @@ class RoutedAnalysis:
                     scope = UndecidedScope(topics, MORE_TIME)
                 subject = phrase("whether-rule-applies", code=code)
                 self.context.ask.leave_undecided(subject, _time_limit_reason(self.request), scope)
+        except TooLarge as refusal:
+            subject = phrase("whether-rule-applies", code=code)
+            self.context.ask.leave_undecided(subject, refusal.reason, UndecidedScope(advice=refusal.advice))
         except ReplayError as error:
             self.disagreed(code, error)
         return drafts

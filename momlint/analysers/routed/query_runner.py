@@ -12,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
 
 from momlint.analysers.interface import EngineChoice
+from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, FailureEngine, Survey
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, RoutingQuery, Verdict
 from momlint.analysers.routed.questions.witness import Witnesses, WrongWitness
@@ -418,7 +419,10 @@ def in_time(
     """
     answer: T | QueryUndecided | None = None
     if seconds:
-        answer = limited(seconds if engine == "graph" else _GRACE * seconds, ask)
+        try:
+            answer = limited(seconds if engine == "graph" else _GRACE * seconds, ask)
+        except TooLarge as refusal:
+            return QueryUndecided(refusal.reason)
     if answer is None:
         return QueryUndecided(phrase("engine-timeout", engine=engine, limit=limit or seconds))
     return answer

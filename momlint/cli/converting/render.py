@@ -185,13 +185,14 @@ def _smt2(topology: Topology, arguments: RenderArguments) -> str:
     from momlint.analysers.routed.budgets.model import BudgetModel
     from momlint.analysers.routed.export import moved_routes, with_tolerated_failures
     from momlint.analysers.routed.overlay.build import build_overlay
+    from momlint.analysers.routed.overlay.routing import with_routes
     from momlint.analysers.routed.questions.question import RoutingQuery
     from momlint.analysers.routed.smt import render as render_smt2
     from momlint.analysers.routed.smt.budgets import BudgetScript
     from momlint.analysers.routed.smt.scripts import CommentNames
 
     extended = with_tolerated_failures(topology)
-    overlay = build_overlay(extended)
+    overlay = build_overlay(extended, routed=())
     arrival = RoutingQuery("arrive", overlay.pair_source, overlay.pair_dest, np.arange(overlay.colours, dtype=np.int32))
     queries = [arrival, *moved_routes(extended, overlay)]
     model = BudgetModel(topology, overlay)
@@ -205,6 +206,7 @@ def _smt2(topology: Topology, arguments: RenderArguments) -> str:
         ]
         budgeted = {dest: budgeted[dest]} if dest in budgeted else {}
         covered.remove("delivery of topics")
+    overlay = with_routes(overlay, np.concatenate([query.dests for query in queries]))
     brokers = [broker.id for broker in topology.brokers]
     colours = [colour.name for colour in extended.colours] if extended.colours_declared else []
     titles = ["every message arrives"] + ["messages arrive after takeover"] * (len(queries) - 1)

@@ -260,4 +260,4 @@ def _overlay(topology: Topology) -> Overlay:
     from momlint.analysers.routed.recovery.implied import implied_failures
 
     beyond = implied_failures(topology)[0] if topology.colours_declared or topology.tolerate is not None else ()
-    return build(topology, None, beyond)[0]
+    return build(topology, None, beyond, routed=())[0]

@@ -94,9 +94,14 @@ def on_topic(topology: Topology, name: str) -> str:
 
 def _routed(topology: Topology, index: int) -> Iterator[str]:
     """Yield the hover paragraphs of a routed broker: its routes in normal operation, and its subscriptions."""
-    from momlint.analysers.routed.overlay.build import build_overlay
+    from momlint.analysers.routed.overlay.build import build
+    from momlint.analysers.routed.overlay.sizes import TooLarge
 
-    overlay = build_overlay(topology)
+    try:
+        overlay, _ = build(topology, dests=range(0), routed=())
+    except TooLarge as refusal:
+        yield f"no routes are shown: {refusal.reason}"
+        return
     colour = _normal_colour(overlay)
     if colour is None:
         yield "no failure scenario describes normal operation"
@@ -105,12 +110,9 @@ def _routed(topology: Topology, index: int) -> Iterator[str]:
         declared for declared in topology.topics if index in declared.publishers and set(declared.subscribers) - {index}
     ]
     for topic in topics[:_MOST]:
-        routes = [
-            _describe_route(topology, overlay, colour, index, subscriber)
-            for subscriber in topic.subscribers
-            if subscriber != index
-        ]
-        yield _list(f"delivers {_code(topic.name)} to:", routes)
+        others = [subscriber for subscriber in topic.subscribers if subscriber != index]
+        routes = [_describe_route(topology, overlay, colour, index, target) for target in others[:_MOST]]
+        yield _list(f"delivers {_code(topic.name)} to:", routes, len(others))
     if len(topics) > _MOST:
         yield f"and {counted(len(topics) - _MOST, 'more topic')}"
     wanted = [declared.name for declared in topology.topics if index in declared.subscribers]
@@ -118,10 +120,8 @@ def _routed(topology: Topology, index: int) -> Iterator[str]:
         yield f"subscribes to {listed(wanted, _MOST)}"
     if not topics:
         others = [target for target in range(len(topology.brokers)) if target != index]
-        yield _list(
-            "publishes nothing; routes to:",
-            [_describe_route(topology, overlay, colour, index, target) for target in others],
-        )
+        routes = [_describe_route(topology, overlay, colour, index, target) for target in others[:_MOST]]
+        yield _list("publishes nothing; routes to:", routes, len(others))
 
 
 def _normal_colour(overlay: Overlay) -> int | None:
@@ -165,10 +165,12 @@ def _shown(topology: Topology, broker: int) -> str:
     return topology.names.shown(topology.brokers[broker].id)
 
 
-def _list(title: str, items: Sequence[str]) -> str:
+def _list(title: str, items: Sequence[str], total: int = 0) -> str:
+    """Format the first items of a list. `total` is its length, if `items` holds only those."""
+    total = total or len(items)
     shown = [f"- {item}" for item in items[:_MOST]]
-    if len(items) > _MOST:
-        shown.append(f"- and {len(items) - _MOST:,} more")
+    if total > _MOST:
+        shown.append(f"- and {total - _MOST:,} more")
     return "\n".join([title, "", *shown])
 
 

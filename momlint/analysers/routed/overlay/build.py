@@ -24,6 +24,7 @@ from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
 from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct
 from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.overlay.sizes import limit_all_pairs, limit_entries, limit_scenarios
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
@@ -64,9 +65,10 @@ def build(
 
     The first of two conflicting routes wins. A route whose destination is its own broker is ignored, and so is a link
     from a broker to itself. The required pairs are the distinct publisher and subscriber brokers of each topic, or all
-    ordered pairs if there are no topics.
+    ordered pairs if there are no topics. Raises `TooLarge` if the arrays cannot fit.
     """
     n = len(topology.brokers)
+    pair_source, pair_dest = _needed_pairs(topology, needs, range(n) if dests is None else dests)
     arcs = arcs_of(topology.links)
     failures = [(colour.failed_links, colour.failed_brokers) for colour in topology.colours] or [((), ())]
     failures += [(tuple(links), tuple(brokers)) for links, brokers in beyond]
@@ -79,6 +81,8 @@ def build(
     entries: ExpandedTables | None = None
     is_computed = topology.protocol == "shortest-path" and topology.recovery_rows is None
     key, hop, delta_row = np.zeros(0, np.int64), np.zeros(0, np.int32), np.zeros(0, np.int32)
+    if not is_computed:
+        limit_entries(n, n)
     if is_computed:
         base = base_row = np.zeros((0, n), np.int32)
     elif topology.recovery_rows is not None:
@@ -104,7 +108,6 @@ def build(
 
     if transit is not None and not is_computed:
         base, hop = _without_non_transit_hops(base, key, hop, transit)
-    pair_source, pair_dest = _needed_pairs(topology, needs, dests or range(n))
     overlay = Overlay(
         n=n,
         arc_tail=arcs.tail,
@@ -148,6 +151,7 @@ def failure_masks(
     failures: Sequence[tuple[Sequence[int], Sequence[int]]], links: int, brokers: int
 ) -> tuple[NDArray[np.bool_], NDArray[np.bool_]]:
     """Convert the failed (links, brokers) of each colour to masks: bool[C, L] and bool[C, N]."""
+    limit_scenarios(len(failures), links + brokers)
     failed_link = np.zeros((len(failures), links), bool)
     failed_broker = np.zeros((len(failures), brokers), bool)
     for colour, (failed_links, failed_brokers) in enumerate(failures):
@@ -201,6 +205,7 @@ def static_entries(topology: Topology) -> StaticEntries:
     """Return the entries of ``routing.tables``. Assign them in order, because the route that wins comes last."""
     rows = topology.table_rows
     dest_counts = np.array([len(row.destinations) for row in rows], np.int64)
+    limit_entries(int(dest_counts.max(initial=0)), len(topology.brokers))
     dest = np.fromiter(chain.from_iterable(row.destinations for row in rows), np.int64, int(dest_counts.sum()))
     row = np.repeat(np.arange(len(rows), dtype=np.int32), dest_counts)
     loc = np.array([declared.location for declared in rows], np.int64)[row]
@@ -296,6 +301,7 @@ def rebased(
 def _needed_pairs(topology: Topology, needs: Needs | None, dests: range) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
     n = len(topology.brokers)
     if not topology.topics:
+        limit_all_pairs((n - 1) * len(dests))
         return pairs_towards(n, dests)
     source, dest = Keys(n).split_pair((needs or Needs.of(n, topology.topics)).pairs)
     kept = (dest >= dests.start) & (dest < dests.stop)

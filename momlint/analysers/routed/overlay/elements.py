@@ -18,6 +18,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.arcs import unconnected
 from momlint.analysers.routed.overlay.form import Overlay
+from momlint.analysers.routed.overlay.sizes import limit_scenarios
 from momlint.model.topology.tolerated import ElementKind, ElementNoun, FailureLimit, ToleratedCase
 
 if TYPE_CHECKING:
@@ -195,6 +196,7 @@ def with_failures(overlay: Overlay, elements: Elements, failures: Sequence[Itera
 
     All colours use the base next hops. Each colour takes one byte per link and broker.
     """
+    limit_scenarios(len(failures), overlay.links + overlay.n)
     failed_link = np.zeros((len(failures), overlay.links), dtype=np.bool_)
     failed_broker = np.zeros((len(failures), overlay.n), dtype=np.bool_)
     for colour, failed in enumerate(failures):

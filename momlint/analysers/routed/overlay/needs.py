@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.ragged import distinct, ramp
+from momlint.analysers.routed.overlay.sizes import limit_topic_routes
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -47,6 +48,7 @@ class Needs:
         count = len(topics)
         subscriber_counts, subscribers = _flat(list(map(attrgetter("subscribers"), topics)))
         publisher_counts, publishers = _flat(list(map(attrgetter("publishers"), topics)))
+        limit_topic_routes(int(publisher_counts @ subscriber_counts))
         # Repeat each publisher once for every subscriber of its topic.
         topic_of_publisher = np.repeat(np.arange(count), publisher_counts)
         repeats = subscriber_counts[topic_of_publisher]

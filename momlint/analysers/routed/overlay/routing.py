@@ -21,6 +21,7 @@ from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay, parti
 from momlint.analysers.routed.overlay.healing import healed_deltas
 from momlint.analysers.routed.overlay.paths import solve
 from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.sizes import limit_entries
 
 Brokers: TypeAlias = "Sequence[int] | NDArray[np.integer]"
 
@@ -37,7 +38,7 @@ def with_routes(
     """Return an overlay that also has the next hops towards `dests`, or towards all brokers.
 
     `sources` holds one broker for each of `dests`, and limits the new entries to those that these pairs need. With
-    `colours`, the new entries are valid only in those colours.
+    `colours`, the new entries are valid only in those colours. Raises `TooLarge` if the entries cannot fit.
     """
     if overlay.routed is None:
         return overlay
@@ -52,6 +53,7 @@ def with_routes(
     routed = overlay.routed.copy()
     routed[dests] = True
     rows, old_rows = np.flatnonzero(routed), overlay.destinations
+    limit_entries(rows.size, overlay.n)
     shape, is_old = (rows.size, overlay.n), overlay.routed[rows]
     base, base_row = np.full(shape, NO_HOP, np.int32), np.full(shape, NO_ROW, np.int32)
     attached = np.zeros(shape, np.bool_)

@@ -58,7 +58,7 @@ def derived(
     if needed is not None:
         needs = needed(needs)
     implied, beyond = implied_failures(topology, walks=walks)
-    overlay, entries = build(topology, needs, implied)
+    overlay, entries = build(topology, needs, implied, routed=None if context.overlay.routed is None else ())
     if beyond:
         reason = phrase("too-many-rule-failures", count=beyond)
         context.ask.undecided.append((subject(policy), reason))

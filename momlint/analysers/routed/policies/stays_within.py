@@ -16,9 +16,10 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.arcs import NeighbourHops
 from momlint.analysers.routed.overlay.following import cheapest_live_arcs, entries, measure, walk
-from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay, partial_table
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of, subject
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
@@ -107,6 +108,7 @@ def _without_failover(policy: CustomRule, restricted: CheckContext, outside: NDA
     question = RoutingQuery("arrive", overlay.pair_source[inside], overlay.pair_dest[inside], restricted.all_colours)
     if not len(question.sources) or not len(question.colours):
         return _NONE
+    overlay = with_routes(overlay, question.dests, question.sources)
     verdict = restricted.ask(_absorbing(overlay, outside), question, subject(policy))
     if not isinstance(verdict, Refuted):
         return _NONE
@@ -142,8 +144,9 @@ def _after_failover(restricted: CheckContext, outside: NDArray[np.bool_]) -> _Ar
 
 def _absorbing(overlay: Overlay, outside: NDArray[np.bool_]) -> Overlay:
     """Return a copy of the routing model in which disallowed brokers drop all messages."""
-    base, base_row = overlay.base.copy(), overlay.base_row.copy()
+    base, base_row = overlay.base[overlay.destinations], overlay.base_row[overlay.destinations]
     base[:, outside], base_row[:, outside] = NO_HOP, NO_ROW
+    base, base_row = partial_table(overlay.routed, base), partial_table(overlay.routed, base_row)
     kept = ~outside[overlay.keys.loc_of(overlay.delta_key)]
     return replace(overlay.with_deltas(kept), base=base, base_row=base_row)
 
@@ -156,6 +159,7 @@ def first_outside(
     outside: NDArray[np.bool_],
 ) -> NDArray[np.int64]:
     """Return the first disallowed broker on each path, or -1 (int64). The path arrays must have equal length."""
+    overlay = with_routes(overlay, dest, source, colour)
     first = np.full(source.size, -1, np.int64)
     network = NeighbourHops.of(overlay)
     going, loc = np.arange(source.size), source.astype(np.int64)
