@@ -6,7 +6,7 @@ A *scenario* is a declared colour or a tolerated failure. The *own* path of a me
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from graphlib import CycleError
 from itertools import accumulate
@@ -81,12 +81,12 @@ class MeasuredRoutes:
 
 
 def measure_routes(model: BudgetModel, query: LengthQuery) -> MeasuredRoutes:
-    """Measure the routes of a query until its time is over."""
+    """Measure the routes of a query in order, until its time is over."""
     measured = MeasuredRoutes()
 
     def measure_all() -> Literal[True]:
         meter = RouteMeter(model, query, None if query.solver is None else measured.witness)
-        for route in sorted(query.routes, key=meter.shared_end):
+        for route in query.routes:
             measured.lengths[route] = meter.lengths(route)
         return True
 
@@ -95,6 +95,19 @@ def measure_routes(model: BudgetModel, query: LengthQuery) -> MeasuredRoutes:
         if route not in measured.lengths:
             measured.unfinished[route] = phrase("time-limit", seconds=query.seconds)
     return measured
+
+
+class SharedEnds:
+    """Chooses the end from which to search each of some routes, so that they need few trees."""
+
+    def __init__(self, routes: Collection[Route]) -> None:
+        self._routes_from = Counter(source for source, _ in routes)
+        self._routes_to = Counter(dest for _, dest in routes)
+
+    def of(self, route: Route) -> tuple[bool, int]:
+        """Return whether more routes share the source than the destination, and the broker at that end."""
+        source, dest = route
+        return (True, source) if self._routes_from[source] > self._routes_to[dest] else (False, dest)
 
 
 class RouteMeter:
@@ -107,14 +120,8 @@ class RouteMeter:
         self._router = Router(model)
         self._failures = FailureSearch(model, query.tolerate)
         self._measures = sorted({budget.measure for budget in model.budgets})
-        self._routes_from = Counter(source for source, _ in query.routes)
-        self._routes_to = Counter(dest for _, dest in query.routes)
+        self._shared_ends = SharedEnds(query.routes)
         self._colours = _DeclaredColours(model)
-
-    def shared_end(self, route: Route) -> tuple[bool, int]:
-        """Return whether more routes share the source than the destination, and the broker at that end."""
-        source, dest = route
-        return (True, source) if self._routes_from[source] > self._routes_to[dest] else (False, dest)
 
     def failed(self, scenario: Rank) -> Failed:
         """Return the links and brokers that are down in a scenario."""
@@ -124,7 +131,7 @@ class RouteMeter:
     def lengths(self, route: Route, *, with_tolerated: bool = True) -> RouteLengths:
         """Measure a route. It gets only the declared colours and normal operation if it needs too many failures."""
         self._router.limit_memory()
-        is_outward, _ = self.shared_end(route)
+        is_outward, _ = self._shared_ends.of(route)
         known: dict[Failed, Choices | None] = {}
 
         def choices_after(failed: Failed) -> Choices | None:

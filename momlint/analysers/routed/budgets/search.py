@@ -6,7 +6,7 @@ the failures of one route, `routing` finds its paths, and `lengths` measures the
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
@@ -17,6 +17,7 @@ from momlint.analysers.routed.budgets.lengths import (
     MeasuredRoutes,
     RouteLengths,
     RouteMeter,
+    SharedEnds,
     measure_routes,
 )
 from momlint.analysers.routed.budgets.model import Budget, BudgetModel, Failed, Route
@@ -55,21 +56,19 @@ class RouteSearch:
         self.twins = Twins(model)
         self._on_workers = on_workers
         self._groups: dict[int, list[TwinRoutes]] = {}
-        routes: set[Route] = set()
         groups_of_ends: dict[tuple[Sequence[int], Sequence[int]], list[TwinRoutes]] = {}
         for budget in model.budgets:
             topic = topology.topics[budget.topic]
             ends = topic.publishers, topic.subscribers
             if ends not in groups_of_ends:
                 groups_of_ends[ends] = list(self.twins.grouped(*ends))
-                routes.update(group.measured for group in groups_of_ends[ends])
             self._groups[budget.topic] = groups_of_ends[ends]
 
         # A budget for normal operation alone needs no failures, unless other rules need them too.
         tolerate = topology.tolerate if topology.table_rows or implied.selects_failures(topology) else None
         self.selects_failures = tolerate is not None
-        by_subscriber = sorted(routes, key=lambda route: route[::-1])
-        self._query = LengthQuery(by_subscriber, tolerate or Tolerate(), implied.MAX_IMPLIED, solver, seconds)
+        routes = _in_search_order(groups_of_ends.values())
+        self._query = LengthQuery(routes, tolerate or Tolerate(), implied.MAX_IMPLIED, solver, seconds)
         self._measured = self._measure(self._query)
         self._lengths = self._measured.lengths
         #: The topics that have a route with too many failures, and the reason for each topic with an unfinished one.
@@ -145,6 +144,16 @@ class RouteSearch:
                 elif bound >= 0:
                     witness.rows.add((limit, 0, bound))
         return witness
+
+
+def _in_search_order(topics: Iterable[Sequence[TwinRoutes]]) -> list[Route]:
+    """Return the routes to measure. Small topics come first, so that a large one does not use up their time."""
+    size_class: dict[Route, int] = {}
+    for groups in sorted(topics, key=len):
+        for group in groups:
+            size_class.setdefault(group.measured, len(groups).bit_length())
+    shared_ends = SharedEnds(size_class)
+    return sorted(size_class, key=lambda route: (size_class[route], shared_ends.of(route), route))
 
 
 def limits_of(budget: Budget) -> dict[Aspect, int]:

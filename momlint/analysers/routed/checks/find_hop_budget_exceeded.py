@@ -38,12 +38,12 @@ def find(context: CheckContext) -> Iterator[Draft]:
     allowed = [topic.max_hops for topic in context.topology.topics]
     if allowed.count(None) == len(allowed):
         return
+    lost = context.broken  # A proof of the budgets needs this query, even if no rule about delivery is selected.
     if (scope := context.budget_scope) is not None:
         for index, route, count in scope.over_limit("hops", allowed, with_failures=True):
             path = _LongPath(route.length, scope.colour_of[route.scenario], route.ends, route.home)
             yield _draft(context.budgeted, index, path, count)
         return
-    lost = context.broken
     bounds = np.array([-1 if bound is None else bound for bound in allowed], dtype=np.int64)
     needs = context.failover_needs
     bound_of = bounds[needs.topic]
