@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from momlint.analysers.routed.accounting import needed_rules
 from momlint.analysers.routed.query_runner import Disagreement
 from momlint.analysers.routed.questions.question import QueryUndecided
+from momlint.analysers.routed.recovery.implied import selects_failures
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted
 
@@ -54,11 +55,10 @@ def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
 
 
 def _budget_reductions(context: CheckContext) -> Iterator[Trusted]:
-    if context.budget_scope is None:
-        return
-    if context.budget_scope.search.twins.is_used:
+    scope = context.budget_scope
+    if scope is not None and scope.search.twins.is_used:
         yield Trusted.REDUCED_NETWORK
-    if context.budget_scope.search.selects_failures:
+    if selects_failures(context.topology) or (scope is not None and scope.search.selects_failures):
         yield Trusted.SELECTED_FAILURES
 
 

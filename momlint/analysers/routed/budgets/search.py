@@ -22,9 +22,12 @@ from momlint.analysers.routed.budgets.lengths import (
 )
 from momlint.analysers.routed.budgets.model import Budget, BudgetModel, Failed, Route
 from momlint.analysers.routed.budgets.paths import LengthChecker, LengthWitness
-from momlint.analysers.routed.budgets.twins import TwinRoutes, Twins
+from momlint.analysers.routed.budgets.twins import TwinRoutes, Twins, classes_of
 from momlint.analysers.routed.recovery import implied
 from momlint.model.topology.resolved import Tolerate
+
+#: Routes are dense if each broker has more than this many measurements, and twins save at most this factor.
+_DENSE_ROUTES, _FEW_TWINS = 16, 4
 
 
 class WorstRoute(NamedTuple):
@@ -144,6 +147,22 @@ class RouteSearch:
                 elif bound >= 0:
                     witness.rows.add((limit, 0, bound))
         return witness
+
+
+def has_dense_routes(model: BudgetModel) -> bool:
+    """Return whether it is faster to compute all next hops in every tolerated failure than to follow each route."""
+    topology = model.topology
+    topics = [topology.topics[budget.topic] for budget in model.budgets]
+    ends = {(topic.publishers, topic.subscribers) for topic in topics}
+    routes = sum(len(publishers) * len(subscribers) for publishers, subscribers in ends)
+    most = _DENSE_ROUTES * len(topology.brokers)
+    if routes <= most:
+        return False
+    class_of = classes_of(model)
+    measurements = 0
+    for publishers, subscribers in ends:
+        measurements += len({class_of[end] for end in publishers}) * len({class_of[end] for end in subscribers})
+    return measurements > max(most, routes / _FEW_TWINS) and not implied.implied_failures(topology).beyond
 
 
 def _in_search_order(topics: Iterable[Sequence[TwinRoutes]]) -> list[Route]:

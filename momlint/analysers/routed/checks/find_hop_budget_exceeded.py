@@ -45,6 +45,9 @@ def find(context: CheckContext) -> Iterator[Draft]:
             yield _draft(context.budgeted, index, path, count)
         return
     bounds = np.array([-1 if bound is None else bound for bound in allowed], dtype=np.int64)
+    if context.budgeted is not context:
+        lost = lost[context.overlay.keys.colour_of(lost) < max(context.named_colours, 1)]
+        context = context.budgeted
     needs = context.failover_needs
     bound_of = bounds[needs.topic]
     # For each topic index: its longest path, and its number of pairs over the limit.

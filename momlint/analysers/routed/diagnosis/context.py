@@ -57,17 +57,24 @@ class CheckContext(EngineResults):
         return needs_each_uplink(self.topology)
 
     @cached_property
-    def budget_scope(self) -> BudgetScope | None:
-        """Return the lengths of the budgeted routes, or None if the rules measure them in the overlay."""
+    def _budgets_need_paths(self) -> bool:
+        """Return whether the overlay may lack failures or next hops that the budgets need."""
         if not self._has_budgets or (self.topology.tolerate is None and self.overlay.routed is None):
-            return None
+            return False
         from momlint.analysers.routed.recovery.implied import always_computes_paths
 
-        if not always_computes_paths(self.topology):
+        return always_computes_paths(self.topology)
+
+    @cached_property
+    def budget_scope(self) -> BudgetScope | None:
+        """Return the lengths of the budgeted routes, or None if the rules measure them in the overlay of `budgeted`."""
+        if not self._budgets_need_paths:
             return None
-        from momlint.analysers.routed.budgets.search import RouteSearch
+        from momlint.analysers.routed.budgets.search import RouteSearch, has_dense_routes
         from momlint.analysers.routed.diagnosis.budget_scope import BudgetScope
 
+        if has_dense_routes(self.model):
+            return None
         ask = self.ask
         search = RouteSearch(
             self.model,
@@ -83,7 +90,16 @@ class CheckContext(EngineResults):
     @cached_property
     def budgeted(self) -> CheckContext:
         """Return the context that holds the paths over a budget. It shares only the declared colours with this one."""
-        return self if self.budget_scope is None else CheckContext(self.topology, self.budget_scope.overlay, self.ask)
+        if not self._budgets_need_paths:
+            return self
+        if self.budget_scope is not None:
+            return CheckContext(self.topology, self.budget_scope.overlay, self.ask)
+        from momlint.analysers.routed.overlay.build import build
+        from momlint.analysers.routed.recovery.implied import implied_failures
+
+        failures = implied_failures(self.topology).failures
+        overlay, _ = build(self.topology, self.needs, failures, routed=self.model.by_destination)
+        return CheckContext(self.topology, overlay, self.ask, needs=self.needs)
 
     def leave_budgets_undecided(self, reasons: Mapping[int, str]) -> None:
         """Record that the search of some budgets did not finish. `reasons` is keyed by the index of the topic."""
@@ -153,7 +169,7 @@ class CheckContext(EngineResults):
         from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
 
         self.ask.scopes[phrase("how-long-messages-take")] = UndecidedScope(self.budget_topics("latency"))
-        latencies = BudgetedLatencies(self)
+        latencies = BudgetedLatencies(self.budgeted)
         return latencies if latencies.pairs.size else None
 
     @cached_property
@@ -170,8 +186,8 @@ class CheckContext(EngineResults):
         ask = self.ask
         return OverlayPaths(
             self.model,
-            self.overlay,
-            self.all_colours,
+            self.budgeted.overlay,
+            self.budgeted.all_colours,
             seconds=ask.timeout or QUESTION_SECONDS,
             solver=ask.witness_solver(),
             on_workers=None if ask.spread is None else ask.spread.longest_paths,

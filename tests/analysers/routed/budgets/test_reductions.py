@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from momlint.analysers.routed import analyser
+from momlint.analysers.routed.budgets import search
 from momlint.analysers.routed.graph import stubs
 from momlint.analysers.routed.overlay import arcs
 from momlint.analysers.routed.recovery import implied
@@ -60,6 +61,9 @@ def test_the_reductions_change_no_report(run, monkeypatch, seed):
     monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
     reduced = report_of(run)
     assert reduced == unreduced
+    if seed % 3 == 0:
+        monkeypatch.setattr(search, "has_dense_routes", lambda model: True)
+        assert report_of(run) == unreduced
 
     measures = {"MOM601": "latency", "MOM602": "hops", "MOM604": None}
     exceeded = set()

@@ -125,3 +125,17 @@ def test_no_key_stops_the_leaves_from_sharing_their_work(monkeypatch, text):
     (finding,) = momlint.check_text(text, "t.yaml", select=["MOM6"], engine="graph").findings
     assert (finding.code, finding.affected.pairs) == ("MOM602", 20 * 19)
     assert 0 < sum(source != dest for source, dest in routes) < 10
+
+
+def test_a_budget_between_all_brokers_is_measured_in_the_overlay(searches):
+    names = [f"b{number}" for number in range(20)]
+    ring = {
+        "momlint": 1,
+        "brokers": names,
+        "links": [[names[number - 1], name] for number, name in enumerate(names)],
+        "topics": {"t": {"publishers": names, "subscribers": names, "max_hops": 18}},
+        "failures": {"tolerate": {"links": 1}},
+    }
+    (finding,) = momlint.check_text(json.dumps(ring), "t.json", select=["MOM6"], engine="graph").findings
+    # Only the two ends of the failed link are 19 hops apart.
+    assert (finding.data["takes_hops"], finding.affected.pairs, searches) == (19, 40, [])
