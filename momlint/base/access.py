@@ -16,6 +16,7 @@ from typing import BinaryIO
 from momlint.base.globs import matches_name
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import keep_content, kept_content, once_per_run, real_path
+from momlint.base.snapshots import through_snapshot
 from momlint.base.tracing import StepTrace
 
 #: The default size limit of one file, in MB (10⁶ bytes). A parsed file needs many times its size in memory.
@@ -52,6 +53,9 @@ class Refused(OSError):
     def __init__(self, why: str, help_: str = "name a regular file") -> None:
         super().__init__(errno.EACCES, why)
         self.help = help_
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (self.strerror, self.help)
 
 
 def open_regular(path: str) -> BufferedReader:
@@ -283,6 +287,9 @@ class Access:
         self.check(file)
         if self.contents and (content := self.contents.get(self.identity(file))) is not None:
             return content
+        return through_snapshot(("content", file, self.most), lambda: self._read_from_disk(file))
+
+    def _read_from_disk(self, file: str) -> bytes:
         data = kept_content(file)
         if data is None or len(data) > self.most:
             data = read_regular(file, self.most)
@@ -302,7 +309,7 @@ class Access:
 
     def find(self, pattern: str) -> list[str]:
         """Return the sorted files that match a glob pattern (see `names`)."""
-        return [name for name in self.names(pattern) if os.path.isfile(name)]
+        return through_snapshot(("files", pattern, self._root), lambda: [*filter(os.path.isfile, self.names(pattern))])
 
     def names(self, pattern: str) -> list[str]:
         """Return the sorted files and folders that match a glob pattern.

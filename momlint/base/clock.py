@@ -42,9 +42,30 @@ class OutOfTime(BaseException):
         self.clock = clock
 
 
+class _ThreadAccount(threading.local):
+    """The CPU seconds that a thread has spent `off_the_clock`, and the number of its time limits that have expired."""
+
+    uncounted = 0.0
+    expired = 0
+
+
+_ACCOUNT = _ThreadAccount()
+
+
+def note_expired_limit() -> None:
+    """Record that a time limit has expired. Another machine may finish the work, so the result is not repeatable."""
+    _ACCOUNT.expired += 1
+    note_unrepeatable()
+
+
+def expired_limits() -> int:
+    """Return how many time limits have expired in the calling thread."""
+    return _ACCOUNT.expired
+
+
 def cpu_seconds() -> float:
     """Return the CPU time of the calling thread. Deadlines are values of this clock, and apply only in that thread."""
-    return time.thread_time()
+    return time.thread_time() - _ACCOUNT.uncounted
 
 
 def hang_seconds(limit: float) -> float:
@@ -140,6 +161,19 @@ def with_timer_paused(action: Callable[[], T]) -> T:
         clock.stop()
 
 
+def off_the_clock(action: Callable[[], T]) -> T:
+    """Run `action` with the enclosing timer paused, and then set `cpu_seconds` back, so that no deadline is nearer."""
+
+    def uncounted() -> T:
+        started = cpu_seconds()
+        try:
+            return action()
+        finally:
+            _ACCOUNT.uncounted += cpu_seconds() - started
+
+    return with_timer_paused(uncounted)
+
+
 def note_waiting() -> None:
     """Tell the running timer that its work waits for a process with a limit of its own, and so does not hang."""
     if _Clock.running is not None and _alarm_available():
@@ -187,8 +221,7 @@ def limited(seconds: float, action: Callable[[], T]) -> T | None:
     except OutOfTime as end:
         # The alarm may have fired inside `stop`.
         clock.stop()
-        # A faster machine may finish the work, so the cache must not keep this result.
-        note_unrepeatable()
+        note_expired_limit()
         if end.clock is not clock:
             raise
         return None

@@ -17,6 +17,7 @@ from contextvars import ContextVar
 from functools import wraps
 from typing import Any, Generic, NamedTuple, TypeVar, TypeVarTuple
 
+from momlint.base.snapshots import through_snapshot
 from momlint.base.tracing import UNREPEATABLE, Query, StepTrace, note_queries
 
 T = TypeVar("T")
@@ -176,13 +177,13 @@ def real_path(path: str) -> str:
     if not name and folder != path:
         return real_path(folder)
     if name in ("", os.curdir, os.pardir) or "\0" in name or len(path) > _LONG_PATH or os.name == "nt":
-        return os.path.realpath(path)
+        return through_snapshot(("real path", path), lambda: os.path.realpath(path))
     return _followed(os.path.join(real_path(folder), name))
 
 
 @once_per_run
 def _followed(path: str) -> str:
-    return os.path.realpath(path) if os.path.islink(path) else path
+    return through_snapshot(("real path", path), lambda: os.path.realpath(path) if os.path.islink(path) else path)
 
 
 def keep_content(file: str, data: bytes) -> None:

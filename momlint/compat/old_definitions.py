@@ -523,7 +523,7 @@ RENAMED_IN = {
     "momlint.run.workers.choose": {"Choice": "RunnerChoice"},
     "momlint.run.workers.columns": {"Column": "ArrowColumn"},
     "momlint.run.workers.guard": {"Guard": "ChildSupervisor"},
-    "momlint.run.workers.parts": {"Answer": "PartAnswer", "Cuts": "PartCuts", "OfOverlay": "SharedOverlay"},
+    "momlint.run.workers.parts": {"Answer": "PartAnswer", "Cuts": "PartCuts"},
     "momlint.run.workers.planning": {"Network": "PlanInput"},
     "momlint.run.workers.reading": {"Outlines": "FileOutlines"},
     "momlint.run.workers.session": {"Session": "SparkDriver"},

@@ -277,6 +277,7 @@ class Run:
                 fetch=choice.fetch,
                 finish=finish,
                 is_eager=is_eager,
+                note=self._note,
             )
 
     def _fail(self, *failures: str) -> None:

@@ -10,7 +10,7 @@ from momlint.lint import Options, lint_units
 from momlint.readers.inputs.units import units_of
 from momlint.run.workers import Serial, ShardLimits
 from momlint.run.workers.check import LARGE, check_units, read_on_workers
-from momlint.run.workers.spread import FROM
+from momlint.run.workers.shards import FROM
 from momlint.run.workers.work import Fetch, Runner
 
 

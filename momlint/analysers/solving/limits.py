@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from momlint.base.clock import cpu_seconds
+from momlint.base.clock import cpu_seconds, note_expired_limit
 from momlint.base.phrasing import phrase
-from momlint.base.recording import note_unrepeatable
 
 #: A fixed random seed makes solver runs reproducible.
 SEED = 1
@@ -43,7 +42,7 @@ class SolverLimits:
 
     def timed_out(self) -> GaveUp:
         """Return the error for an exceeded time limit."""
-        note_unrepeatable()
+        note_expired_limit()
         return GaveUp(phrase("solver-timeout", seconds=self.seconds))
 
     def exhausted(self) -> GaveUp:

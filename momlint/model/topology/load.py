@@ -256,7 +256,7 @@ def load_source(
         files = IncludedFiles(access, read, find)
         loaded = [
             Loader(source, number, document, files).run(configure, kinds)
-            for number, document in enumerate(_filled(source))
+            for number, document in enumerate(filled_documents(source))
         ]
     if not loaded and not source.problems:
         empty = LoadedTopology(source, 0, access, sources=[source])
@@ -277,7 +277,9 @@ def read_documents(source: Source, access: Access) -> list[Loader]:
     """Validate each non-empty document of a file with its includes, but resolve no names."""
     files = IncludedFiles(access, None, None)
     with collector_paused():
-        return [Loader(source, number, document, files).read() for number, document in enumerate(_filled(source))]
+        return [
+            Loader(source, number, document, files).read() for number, document in enumerate(filled_documents(source))
+        ]
 
 
 def load_configuration(
@@ -310,7 +312,8 @@ def version_place(document: int, broker: str) -> Place:
     return Place(document, ("brokers", broker, "version"), "value")
 
 
-def _filled(source: Source) -> list[Document]:
+def filled_documents(source: Source) -> list[Document]:
+    """Return the documents of a file that are not empty."""
     return [document for document in source.documents if document.root is not None and not is_null(document.root)]
 
 
@@ -338,7 +341,7 @@ class Loader:
         """Load the document, its includes and the configuration files that its brokers name."""
         self.read(kinds)
         own_count = len(self.checked)
-        configuration = configure(self.loaded, self.refuse) if self._is_manifest() and configure is not None else None
+        configuration = configure(self.loaded, self.refuse) if self.is_manifest() and configure is not None else None
         if configuration is not None:
             self.add_configuration(configuration)
         return self.resolve(_stem(self.loaded.source.file), None if configuration is None else own_count)
@@ -354,17 +357,18 @@ class Loader:
         if not (self.checked[0].model and self.checked[0].model.deployment):
             self.checked[:] = self.without_selectors(self.checked)
         self._expand_broker_lists()
-        if not self._is_manifest():
+        if not self.is_manifest():
             expand_product(self.checked)
         if any(checked.valid_keys for checked in self.checked):
             from momlint.model.topology.validation.valid_keys import list_valid_keys
 
-            list_valid_keys(self.checked, has_files=self._is_manifest())
+            list_valid_keys(self.checked, has_files=self.is_manifest())
         self.loaded.sources += self.messages.sources.values()
         self.loaded.problems += self.messages.problems
         return self
 
-    def _is_manifest(self) -> bool:
+    def is_manifest(self) -> bool:
+        """Return whether the documents name a deployment or broker configuration files."""
         has_deployment = any(checked.model and checked.model.deployment for checked in self.checked[:1])
         return has_deployment or any(entry.config for entry in self._broker_entries())
 
@@ -563,7 +567,7 @@ class Loader:
             if problem.code != "MOM103":
                 self.lost.update(SECTIONS)
         self.chain.append(key)
-        for document in _filled(included):
+        for document in filled_documents(included):
             self.add(included, document)
         self.chain.pop()
 

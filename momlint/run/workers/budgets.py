@@ -13,37 +13,28 @@ from momlint.analysers.routed.budgets.lengths import Aspect, LengthQuery, Measur
 from momlint.analysers.routed.budgets.longest import LongPath
 from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery, Route
 from momlint.analysers.routed.budgets.paths import FoundPaths, LengthWitness, PathQuery, search
+from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.smt.budgets import refuted
 from momlint.analysers.solving.limits import GaveUp, SolverLimits
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import Phrase, phrase
 from momlint.model.topology.resolved import Topology
-from momlint.run.workers.parts import SharedOverlay
-from momlint.run.workers.work import Common, UnitFault, Work
+from momlint.run.workers.work import UnitFault, Work
 
 R = TypeVar("R")
 
 
 @dataclass
 class _InBlocks(Work[R]):
-    """A job on a shared routing model. Unit i covers the items from ``bounds[i]`` up to ``bounds[i + 1]``."""
+    """A job on a routing model. Unit i covers the items from ``bounds[i]`` up to ``bounds[i + 1]``."""
 
-    shared: SharedOverlay
+    overlay: Overlay
     bounds: list[int]
 
     @property
     def units(self) -> int:
         """Return the number of blocks."""
         return len(self.bounds) - 1
-
-    @property
-    def common(self) -> Common:
-        """Return the shared routing model."""
-        return self.shared.common
-
-    def bind(self, common: Any) -> None:
-        """Attach the routing model that all workers share to this job."""
-        self.shared.bind(common)
 
     def _block(self, unit: int) -> slice:
         return slice(self.bounds[unit], self.bounds[unit + 1])
@@ -63,7 +54,7 @@ class _OnBudgets(_InBlocks[R]):
     def model(self) -> BudgetModel:
         """Return the model of the budgets."""
         if self._model is None:
-            self._model = BudgetModel(self.topology, self.shared.given())
+            self._model = BudgetModel(self.topology, self.overlay)
         return self._model
 
 
@@ -145,7 +136,7 @@ class PathParts(_OnBudgets[PartPaths]):
     def run(self, unit: int) -> PartPaths:
         """Search one block of subscriptions."""
         query = self.query._replace(subscriptions=self.query.subscriptions[self._block(unit)])
-        found = search(self.model, self.shared.given(), query)
+        found = search(self.model, self.overlay, query)
         witness = found.witness
         if query.solver is not None:
             query.solver.check_lengths(witness)

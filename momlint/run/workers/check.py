@@ -1,7 +1,7 @@
 """Check many files, or one large file, with a runner.
 
 A *unit* is a topology file or a deployment of broker config files. Most units go to the workers whole. One that
-dominates the run is checked in a child process, which distributes its expensive queries. Large recovery tables are
+dominates the run has its expensive queries divided among them (see `divided`). Large recovery tables are
 checked in blocks beforehand (*staged*).
 """
 
@@ -12,15 +12,19 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING
 
+from momlint.base.phrasing import counted
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
-from momlint.readers.inputs.model import Deployment, Unit, Workspace
+from momlint.readers.inputs.model import Deployment, Unit, Workspace, first_file
 from momlint.readers.inputs.reading.outlines import READ_STAGE, BrokerOutline
+from momlint.run.workers.divided import check_divided
 from momlint.run.workers.expected import FEW, expected_seconds, reading_seconds, size_of_unit
-from momlint.run.workers.files import AttemptLargeFile, CheckBytes, CheckFiles, CheckLargeFile, without_unused_sources
+from momlint.run.workers.files import CheckBytes, CheckFiles, without_unused_sources
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
+from momlint.run.workers.journal import Journal
 from momlint.run.workers.reading import read_files
 from momlint.run.workers.serial import Serial
-from momlint.run.workers.spread import FROM
+from momlint.run.workers.shards import FROM
+from momlint.run.workers.work import JobInputs, new_key
 
 if TYPE_CHECKING:
     from momlint.findings import Report
@@ -57,13 +61,14 @@ def check_units(
     finish: Callable[[Iterable[FileResult], Options], Report] = merge,
     *,
     is_eager: bool = False,
+    note: Callable[[str], None] = lambda _: None,
 ) -> Report:
     """Check work units with `runner` and return the same report as a serial check.
 
     A file that needs at least `large` CPU seconds is checked by itself, and its queries of at least `least` CPU seconds
-    are distributed. `limits` applies to that file, and other files use the runner's limits. `fetch` reads remote
+    are distributed. `limits` applies to standard input, and files use the runner's limits. `fetch` reads remote
     recovery tables, and `finish` builds the report. With `is_eager`, the `FEW` largest units are divided however small
-    they are.
+    they are. `note` is told if a division ends early.
     """
     is_serial = isinstance(runner, Serial)
     staged = {} if is_serial else _staged(paths, options, runner, 0.0 if is_eager else least)
@@ -76,15 +81,20 @@ def check_units(
     results: dict[int, FileResult] = {}
 
     def check_large(path: Unit, reading: float, tables: Tables | None) -> FileResult:
-        if not isinstance(path, str) and reading >= large and runner.is_remote:
-            # Distributing a query means reading the deployment again here, so the query must take longer than that.
-            check = CheckLargeFile(path, options, max(least, reading), tables)
-            (attempt,) = runner.run(AttemptLargeFile(check, runner.workers), [reading])
-            if attempt.result is not None:
-                return attempt.result
-        with ChildSupervisor(limits or ShardLimits(), os.getcwd(), runner) as guard:
-            ((_, result),) = guard.run(CheckLargeFile(path, options, least, tables, is_eager), [0])
-        return result
+        # Each further worker must read a deployment before it can help, so a query must take longer than that.
+        threshold = max(least, reading) if least and not isinstance(path, str) else least
+        is_large_deployment = not isinstance(path, str) and reading >= large
+        journal = Journal(
+            new_key(), JobInputs([path], options), threshold, is_eager and not is_large_deployment, tables
+        )
+        end = check_divided(journal, runner)
+        if end.undivided:
+            note(
+                f"{first_file(path)}: one worker ran the last {counted(end.undivided, 'stage')} alone, because a time "
+                "limit expired or the workers differ; raise `--timeout`, and give all workers the same packages"
+            )
+        assert end.result is not None
+        return end.result
 
     def check(indices: Iterable[int], tables: Tables | None) -> None:
         batched: list[int] = []
@@ -95,7 +105,7 @@ def check_units(
                     ((_, results[index]),) = guard.run(CheckBytes(read_once(), options, tables), [0])
             elif path == "-":
                 results[index] = without_unused_sources(lint_stdin(read_once, options, FleetServices(tables=tables)))
-            elif isinstance(path, str) and path in staged:
+            elif is_serial or (isinstance(path, str) and path in staged):
                 batched.append(index)
             elif index in (dominant, *divided) or (seconds[index] >= large and seconds[index] > sum(seconds) / 2):
                 results[index] = check_large(path, seconds[index], tables)

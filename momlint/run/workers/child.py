@@ -2,12 +2,9 @@
 
 The child exchanges frames on standard input and output. It first sends ``("ready",)``, then accepts:
 
-- ``("common", key, value)`` and ``("work", work, common key)``: stored without a reply.
+- ``("work", work, snapshot)``: stored without a reply.
 - ``("run", units)``: answered by one ``("done", result)`` per unit and then ``("end",)``. ``("memory",)`` or
-  ``("failed", text)`` ends the replies early.
-
-To delegate work, a unit sends ``("common", key, value)`` and ``("help", number, work, seconds)``. It receives
-``("results", number, [...])``.
+  ``("failed", text)`` ends the replies early. ``("progress",)`` restarts the deadline.
 """
 
 from __future__ import annotations
@@ -18,22 +15,18 @@ import queue
 import signal
 import sys
 import threading
-from collections.abc import Iterator, Sequence
-from typing import IO, Any, TypeVar
+from collections import deque
+from typing import IO, Any
 
-from momlint.base.clock import with_timer_paused
 from momlint.base.memory import is_near_memory_limit
+from momlint.base.snapshots import Snapshot
 from momlint.run.workers.frames import read_frame, write_frame
-from momlint.run.workers.work import Work, run_units
+from momlint.run.workers.work import Task, Work
 
 #: The environment variable with the memory cap in bytes of address space.
 MEMORY = "MOMLINT_GUARD_MEMORY"
 #: The environment variable with the folder that paths are relative to.
 FOLDER = "MOMLINT_GUARD_FOLDER"
-#: The environment variable with the number of workers available for delegated work.
-WORKERS = "MOMLINT_GUARD_TAKERS"
-
-R = TypeVar("R")
 
 
 def main() -> None:
@@ -52,13 +45,22 @@ def main() -> None:
 
     folder = os.environ.get(FOLDER)
     if folder:
-        os.chdir(folder)
+        _enter(folder)
     if os.getppid() != parent:  # the parent exited before `_die_with_parent` took effect
         os._exit(1)
     tasks: queue.SimpleQueue[Any] = queue.SimpleQueue()
     threading.Thread(target=_listen, args=(frames, tasks), daemon=True).start()
     write_frame(out, ("ready",))
-    _serve(tasks, out)
+    _serve(_GuardedTasks(tasks, out), out)
+
+
+def _enter(folder: str) -> None:
+    """Make relative paths start at the driver's working folder, even if this machine does not have it."""
+    try:
+        os.chdir(folder)
+    except OSError:
+        # The files come from a snapshot, but settings such as `per-file-ignores` still compare absolute paths.
+        os.getcwd = lambda: folder
 
 
 def _take_standard_input() -> IO[bytes]:
@@ -83,67 +85,44 @@ def _listen(stream: IO[bytes], tasks: queue.SimpleQueue[Any]) -> None:
         os._exit(1)
 
 
-class _Helper:
-    """A runner in a child process that passes work to the parent's runner."""
+class _GuardedTasks:
+    """The `TaskQueue` of the guard's frames, which the module docstring describes."""
 
-    is_remote = False
-
-    def __init__(self, tasks: queue.SimpleQueue[Any], out: IO[bytes]) -> None:
-        self.workers = int(os.environ.get(WORKERS, "0"))
-        self._tasks = tasks
+    def __init__(self, frames: queue.SimpleQueue[Any], out: IO[bytes]) -> None:
+        self._frames = frames
         self._out = out
-        self._sent: set[str] = set()
-        self._asked = 0
+        self._work: Work[Any] | None = None
+        self.units: deque[int] = deque()
 
-    def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
-        """Yield the results of all units in order. Pause the caller's timer, because each unit has its own."""
-        common = work.common
-        if common is not None and common.key not in self._sent:
-            write_frame(self._out, ("common", common.key, common.value))
-            self._sent.add(common.key)
-        self._asked += 1
-        write_frame(self._out, ("help", self._asked, work, list(seconds)))
-        yield from with_timer_paused(self._answer)
+    def current(self) -> Task:
+        while not self.units:
+            match self._frames.get():
+                case ("work", work, snapshot):
+                    self._work, Snapshot.received = work, snapshot
+                case ("run", units):
+                    self.units += units
+        assert self._work is not None
+        return Task(self._work, self.units[0])
 
-    def _answer(self) -> list[Any]:
-        while True:
-            _, number, results = self._tasks.get()
-            # Discard replies to earlier requests that timed out or were interrupted.
-            if number == self._asked:
-                reply: list[Any] = results
-                return reply
+    def finish(self, result: object) -> None:
+        write_frame(self._out, ("done", result))
+        self.units.popleft()
+        if not self.units:
+            write_frame(self._out, ("end",))
+
+    def restart_deadline(self) -> None:
+        write_frame(self._out, ("progress",))
 
 
-def _serve(tasks: queue.SimpleQueue[Any], out: IO[bytes]) -> None:
-    """Handle the guard's frames, as the module docstring describes."""
-    common: dict[str, Any] = {}
-    work: Work[Any] | None = None
-    helper = _Helper(tasks, out)
+def _serve(tasks: _GuardedTasks, out: IO[bytes]) -> None:
     while True:
-        match tasks.get():
-            case ("common", key, value):
-                common[key] = value
-            case ("work", sent, key):
-                work = sent
-                if helper.workers:
-                    sent.take_helper(helper)
-                if key is not None:
-                    sent.bind(common[key])
-            case ("run", units):
-                assert work is not None
-                _run(work, units, out)
-
-
-def _run(work: Work[Any], units: list[int], out: IO[bytes]) -> None:
-    try:
-        for _, result in run_units(work, units):
-            write_frame(out, ("done", result))
-    except MemoryError:
-        write_frame(out, ("memory",))
-    except Exception as error:  # noqa: BLE001  one unit's error must not affect the others
-        write_frame(out, ("memory",) if is_near_memory_limit() else ("failed", f"{type(error).__name__}: {error}"))
-    else:
-        write_frame(out, ("end",))
+        work, unit = tasks.current()
+        try:
+            work.serve(unit, tasks)
+        except Exception as error:  # noqa: BLE001  one unit's error must not affect the others
+            is_out_of_memory = isinstance(error, MemoryError) or is_near_memory_limit()
+            write_frame(out, ("memory",) if is_out_of_memory else ("failed", f"{type(error).__name__}: {error}"))
+            tasks.units.clear()
 
 
 def _cap_memory(size: int) -> None:

@@ -8,6 +8,7 @@ Python                                 Arrow
 =====================================  ==============================================
 ``str``, an enumeration of ``str``     ``string`` (see `escaped`)
 ``int``, ``float``, ``bool``           ``int64``, ``double``, ``bool``
+``bytes``                              ``binary``
 ``X | None``                           the same as X, null
 another union of plain values          ``string``, JSON in it
 ``Any``                                the same
@@ -109,8 +110,8 @@ def column_of(kind: Any) -> ArrowColumn:
     origin, arguments = get_origin(kind), get_args(kind)
     if kind is str or origin is Literal:
         return _TEXT
-    if kind in _NUMBERS:
-        return ArrowColumn(_NUMBERS[kind], partial(pa.array, type=_NUMBERS[kind]), _values)
+    if kind in _SCALARS:
+        return ArrowColumn(_SCALARS[kind], partial(pa.array, type=_SCALARS[kind]), _values)
     if kind is Any:
         # Such values are only ever output as JSON.
         return _converted(_TEXT, json.dumps, json.loads)
@@ -154,7 +155,7 @@ def _converted(inner: ArrowColumn, write: Callable[[Any], Any], read: Callable[[
 
 
 _TEXT = _converted(ArrowColumn(pa.string(), partial(pa.array, type=pa.string()), _values), escaped, unescaped)
-_NUMBERS = {int: pa.int64(), float: pa.float64(), bool: pa.bool_()}
+_SCALARS = {int: pa.int64(), float: pa.float64(), bool: pa.bool_(), bytes: pa.binary()}
 
 
 def _from_json(text: str) -> Any:

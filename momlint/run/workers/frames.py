@@ -8,9 +8,20 @@ from __future__ import annotations
 
 import pickle
 import struct
+import zlib
 from typing import IO, Any
 
 _NUMBER = struct.Struct("<Q")
+
+
+def packed(value: object) -> bytes:
+    """Pickle and compress a value that travels between machines."""
+    return zlib.compress(pickle.dumps(value, pickle.HIGHEST_PROTOCOL), level=1)
+
+
+def unpacked(data: bytes) -> Any:
+    """Restore a `packed` value."""
+    return pickle.loads(zlib.decompress(data))
 
 
 def write_frame(stream: IO[bytes], value: Any) -> None:

@@ -23,9 +23,10 @@ from typing import IO, Any, Self, TypeVar
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
 from momlint.base.process_limit import POLL_SECONDS, ProcessLimit
+from momlint.base.snapshots import Snapshot
 from momlint.run.workers import child
 from momlint.run.workers.frames import read_frame, write_frame
-from momlint.run.workers.work import Runner, UnitFault, Work
+from momlint.run.workers.work import UnitFault, Work
 
 R = TypeVar("R")
 
@@ -72,13 +73,12 @@ class ShardLimits:
 class ChildSupervisor:
     """A context manager that supervises one child process at a time. It is not thread-safe.
 
-    `folder` is the child's working directory. `helper` runs the work that a unit delegates.
+    `folder` is the child's working directory.
     """
 
-    def __init__(self, limits: ShardLimits, folder: str | None = None, helper: Runner | None = None) -> None:
+    def __init__(self, limits: ShardLimits, folder: str | None = None) -> None:
         self.limits = limits
         self.folder = folder
-        self.helper = helper
         self._child: _Child | None = None
         self._lock = threading.Lock()
         self._closed = False
@@ -99,29 +99,24 @@ class ChildSupervisor:
         if child_ is not None:
             child_.kill()
 
-    def run(self, work: Work[R], units: Sequence[int]) -> Iterator[tuple[int, R]]:
+    def run(self, work: Work[R], units: Sequence[int], snapshot: Snapshot | None = None) -> Iterator[tuple[int, R]]:
         """Yield (unit, result) in order, using `Work.undecided` for a work unit that hangs or crashes.
 
-        The deadline restarts after delegated work. Raise `InternalError` if a child cannot start.
+        The units read `snapshot` before the disk. Raise `InternalError` if a child cannot start.
         """
         pending = list(units)
         while pending:
             process = self._running_child()
             fault: UnitFault | None = None
             try:
-                process.send(work, pending)
+                process.send(work, pending, snapshot)
                 while True:
                     # The `child` module describes the frames.
                     frame = process.next_frame(self.limits.seconds)
                     if frame[0] == "done":
                         process.served += 1
                         yield pending.pop(0), frame[1]
-                    elif frame[0] == "common":
-                        _, key, value = frame
-                        process.given[key] = value
-                    elif frame[0] == "help":
-                        process.reply(frame[1], self._run_delegated(frame[2], frame[3], process.given))
-                    else:
+                    elif frame[0] != "progress":
                         break
                 fault = self._fault(frame)
             except queue.Empty:
@@ -138,13 +133,6 @@ class ChildSupervisor:
                 if process.served == 0 or fault.kind == "deadline":
                     unit = pending.pop(0)
                     yield unit, work.undecided(unit, fault)
-
-    def _run_delegated(self, work: Work[Any], seconds: Sequence[float], shared: dict[str, Any]) -> list[Any]:
-        assert self.helper is not None  # the child delegates only if there is a helper
-        # The shared value was sent separately under this key.
-        if work.common is not None:
-            work.bind(shared[work.common.key])
-        return list(self.helper.run(work, seconds))
 
     def _fault(self, frame: tuple[Any, ...]) -> UnitFault | None:
         """Return the fault that the last frame of a shard reports, or None if the shard finished."""
@@ -175,7 +163,7 @@ class ChildSupervisor:
             if self._closed:
                 raise InternalError("the shard was cancelled")
             if self._child is None:
-                self._child = _Child(self.limits, self.folder, 0 if self.helper is None else self.helper.workers)
+                self._child = _Child(self.limits, self.folder)
             return self._child
 
     def _kill_child(self) -> None:
@@ -191,16 +179,14 @@ class _Child:
     `served` counts its completed units. After it exits, `log_tail` holds its last line of standard error.
     """
 
-    def __init__(self, limits: ShardLimits, folder: str | None, workers: int) -> None:
+    def __init__(self, limits: ShardLimits, folder: str | None) -> None:
         self.served = 0
-        #: The shared values of delegated work, by key.
-        self.given: dict[str, Any] = {}
         self._work: Work[Any] | None = None
-        self._common: set[str] = set()
         # Pass on this process's import path, because momlint may come from an archive.
         path = os.pathsep.join(os.path.abspath(entry or ".") for entry in sys.path)
         environment = {**os.environ, **_SINGLE_THREADED, "PYTHONPATH": path, child.MEMORY: str(limits.memory)}
-        environment[child.WORKERS] = str(workers)
+        # All workers of a divided check must list the members of a set in the same order.
+        environment["PYTHONHASHSEED"] = "0"
         if folder is not None:
             environment[child.FOLDER] = folder
         self._errors = tempfile.TemporaryFile()  # noqa: SIM115  closed in `kill`
@@ -240,22 +226,13 @@ class _Child:
         except Exception as error:  # noqa: BLE001  unpickling can raise any exception
             self._frames.put(("failed", f"unreadable result: {type(error).__name__}: {error}"))
 
-    def send(self, work: Work[Any], units: list[int]) -> None:
-        """Send `units`, preceded by the job and its shared value if the child lacks them."""
+    def send(self, work: Work[Any], units: list[int], snapshot: Snapshot | None) -> None:
+        """Send `units`, preceded by the job and its snapshot if the child lacks them."""
         assert self._process.stdin is not None
         if work is not self._work:
-            common = work.common
-            if common is not None and common.key not in self._common:
-                write_frame(self._process.stdin, ("common", common.key, common.value))
-                self._common.add(common.key)
-            write_frame(self._process.stdin, ("work", work, None if common is None else common.key))
+            write_frame(self._process.stdin, ("work", work, snapshot))
             self._work = work
         write_frame(self._process.stdin, ("run", units))
-
-    def reply(self, number: int, results: list[Any]) -> None:
-        """Send the results of the delegated request `number`."""
-        assert self._process.stdin is not None
-        write_frame(self._process.stdin, ("results", number, results))
 
     def next_frame(self, seconds: float) -> Any:
         """Return the next frame. Raise `queue.Empty` after `seconds` of the child's time, or `EOFError` if it exits."""

@@ -48,7 +48,7 @@ from momlint.run.workers.inventory_rows import (
     TopicRow,
 )
 from momlint.run.workers.shards import cut
-from momlint.run.workers.work import UnitFault, Work
+from momlint.run.workers.work import JobInputs, UnitFault, Work
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame
@@ -70,6 +70,11 @@ class TakeInventory(Work[FileTables]):
     def units(self) -> int:
         """Return the number of topology files and deployments."""
         return len(self.paths)
+
+    @property
+    def inputs(self) -> JobInputs:
+        """Return the paths with their options."""
+        return JobInputs(self.paths, self.options)
 
     def run(self, unit: int) -> FileTables:
         """Read and check one topology file or deployment."""
@@ -345,9 +350,10 @@ class SparkInventory:
 
         shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], self._runner.workers)
         self.shards += len(shards)
+        sources = self._runner.sources(work)
 
         def outcomes() -> DataFrame:
-            frame: DataFrame = self._runner.frame(work, shards).persist(StorageLevel.DISK_ONLY)
+            frame: DataFrame = self._runner.frame(work, shards, sources).persist(StorageLevel.DISK_ONLY)
             self._frames.append(frame)
             return frame.select("unit", "failure", "wanted", SHARD_RUN)
 

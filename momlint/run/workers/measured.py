@@ -49,11 +49,6 @@ class Measured:
         if error is None and self._spark is None:
             self._note("the work was too small to start Spark; `--runner spark` always starts it")
 
-    @property
-    def is_remote(self) -> bool:
-        """Return whether the work has moved to Spark."""
-        return self._spark is not None
-
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order.
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from itertools import pairwise
 from typing import Any, ClassVar, TypeAlias, TypeVar
 
@@ -39,7 +40,7 @@ from momlint.analysers.routed.requests import decide_routing
 from momlint.analysers.routed.smt import SmtEngine
 from momlint.base.phrasing import Phrase, phrase
 from momlint.model.topology.takeover import Takeovers
-from momlint.run.workers.work import Common, UnitFault, Work
+from momlint.run.workers.work import UnitFault, Work
 
 T = TypeVar("T")
 
@@ -89,42 +90,6 @@ class Times:
     undecided: Phrase | str | None = None
 
 
-@dataclass(slots=True)
-class SharedOverlay:
-    """A routing model that several jobs share. Each worker receives it once, under `key`."""
-
-    key: str
-    overlay: Overlay | None
-    _network: LinkData | None = None
-
-    @property
-    def common(self) -> Common:
-        """Return the routing model, wrapped so that each worker receives it only once."""
-        return Common(self.key, self.overlay)
-
-    def bind(self, common: Any) -> None:
-        """Restore the routing model after unpickling."""
-        self.overlay = common
-
-    def __getstate__(self) -> tuple[str]:
-        return (self.key,)
-
-    def __setstate__(self, state: tuple[str]) -> None:
-        self.key, self.overlay, self._network = state[0], None, None
-
-    def given(self) -> Overlay:
-        """Return the routing model. A worker must call `bind` first."""
-        assert self.overlay is not None
-        return self.overlay
-
-    @property
-    def network(self) -> LinkData:
-        """Return the cached link data of the routing model."""
-        if self._network is None:
-            self._network = LinkData(self.given())
-        return self._network
-
-
 def _answer(
     given: str | PartSolver, timeout: float | None, ask: Callable[[GraphEngine | PartSolver], T | QueryUndecided]
 ) -> T | QueryUndecided:
@@ -155,7 +120,7 @@ class DecideParts(Work[PartAnswer]):
     Unit i checks `pairs[i // len(colours)]` (indices) in `colours[i % len(colours)]`.
     """
 
-    shared: SharedOverlay
+    overlay: Overlay
     engine: str | PartSolver
     timeout: float | None
     kind: Kind
@@ -172,15 +137,6 @@ class DecideParts(Work[PartAnswer]):
         """Return the number of work units: one for each combination of a block of pairs and a block of colours."""
         return len(self.pairs) * len(self.colours)
 
-    @property
-    def common(self) -> Common:
-        """Return the shared routing model."""
-        return self.shared.common
-
-    def bind(self, common: Any) -> None:
-        """Attach the routing model that all workers share to this job."""
-        self.shared.bind(common)
-
     def question(self, unit: int) -> RoutingQuery:
         """Return one work unit's part of the query."""
         pairs, colours = divmod(unit, len(self.colours))
@@ -189,7 +145,7 @@ class DecideParts(Work[PartAnswer]):
 
     def run(self, unit: int) -> PartAnswer:
         """Run one part of the query."""
-        overlay, none = self.shared.given(), np.zeros(0, np.int64)
+        overlay, none = self.overlay, np.zeros(0, np.int64)
         try:
             verdict = _answer(
                 self.engine, self.timeout, lambda engine: decide_routing(engine, overlay, self.question(unit))
@@ -227,7 +183,7 @@ def whole_verdict(answers: Sequence[PartAnswer]) -> Verdict:
 class SurveyParts(Work[PartCuts]):
     """Finds single points of failure in parallel. Unit i checks the links, brokers and groups in ``asked[i]``."""
 
-    shared: SharedOverlay
+    overlay: Overlay
     engine: str | PartSolver
     timeout: float | None
     elements: Elements
@@ -240,21 +196,12 @@ class SurveyParts(Work[PartCuts]):
         """Return the number of work units, each of which checks some links, brokers or groups."""
         return len(self.asked)
 
-    @property
-    def common(self) -> Common:
-        """Return the shared routing model."""
-        return self.shared.common
-
-    def bind(self, common: Any) -> None:
-        """Attach the routing model that all workers share to this job."""
-        self.shared.bind(common)
-
     def run(self, unit: int) -> PartCuts:
         """Find the single points of failure in one work unit."""
         asked = self.asked[unit]
         try:
             result = _answer(
-                self.engine, self.timeout, lambda engine: engine.survey(self.shared.given(), self.elements, asked)
+                self.engine, self.timeout, lambda engine: engine.survey(self.overlay, self.elements, asked)
             )
         except WrongWitness as refusal:
             return replace(_no_cuts(None), refusal=str(refusal))
@@ -287,11 +234,11 @@ def whole_survey(parts: Sequence[PartCuts]) -> Survey:
 # Routing table sweeps
 
 
-@dataclass(slots=True)
+@dataclass
 class SweepParts(Work[SweepResult]):
     """Scans routing tables by destination. Unit i scans ``blocks[i]``."""
 
-    shared: SharedOverlay
+    overlay: Overlay
     kind: SweepKind
     timeout: float | None
     blocks: list[DestinationBlock]
@@ -303,22 +250,16 @@ class SweepParts(Work[SweepResult]):
         """Return the number of destination blocks."""
         return len(self.blocks)
 
-    @property
-    def common(self) -> Common:
-        """Return the shared routing model."""
-        return self.shared.common
-
-    def bind(self, common: Any) -> None:
-        """Attach the routing model that all workers share to this job."""
-        self.shared.bind(common)
+    @cached_property
+    def _links(self) -> LinkData:
+        return LinkData(self.overlay)
 
     def run(self, unit: int) -> SweepResult:
         """Scan the routes to one block of destinations."""
-        shared, block = self.shared, self.blocks[unit]
         result = in_time(
             "graph",
             self.timeout or QUESTION_SECONDS,
-            lambda: sweep(self.kind, shared.given(), block, shared.network),
+            lambda: sweep(self.kind, self.overlay, self.blocks[unit], self._links),
         )
         return undecided_sweep(result.reason) if isinstance(result, QueryUndecided) else result
 
@@ -334,7 +275,7 @@ class SweepParts(Work[SweepResult]):
 class TimeParts(Work[Times]):
     """Computes latencies in blocks. Unit i covers the pairs from ``bounds[i]`` up to ``bounds[i + 1]``."""
 
-    shared: SharedOverlay
+    overlay: Overlay
     processing: Sequence[float]
     sources: Ids
     dests: Ids
@@ -350,27 +291,18 @@ class TimeParts(Work[Times]):
         """Return the number of work units, one for each block of broker pairs."""
         return len(self.bounds) - 1
 
-    @property
-    def common(self) -> Common:
-        """Return the shared routing model."""
-        return self.shared.common
-
-    def bind(self, common: Any) -> None:
-        """Attach the routing model that all workers share to this job."""
-        self.shared.bind(common)
-
     def run(self, unit: int) -> Times:
         """Compute the latencies of one block of pairs."""
         part = slice(self.bounds[unit], self.bounds[unit + 1])
         result = timings(
-            overlay=self.shared.given(),
+            overlay=self.overlay,
             processing=self.processing,
             sources=self.sources[part],
             dests=self.dests[part],
             takeover=self.takeover,
             unknown=self.unknown,
         )
-        result = result.slowest_only(self.shared.given()) if self.slowest_only else result
+        result = result.slowest_only(self.overlay) if self.slowest_only else result
         small = result.latency.dtype != np.object_
         none = np.zeros(0, np.int64)
         return Times(
@@ -409,7 +341,7 @@ def whole_timings(work: TimeParts, parts: Sequence[Times]) -> Timings:
     """Merge the parts into the latencies of all pairs."""
     from momlint.analysers.routed.overlay.latency import Delays
 
-    overlay = work.shared.given()
+    overlay = work.overlay
     base, colours = zip(*(_latencies(part) for part in parts), strict=True)
     return Timings(
         overlay.colours,

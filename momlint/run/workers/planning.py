@@ -22,7 +22,7 @@ from momlint.analysers.routed.recovery.condensing import condense
 from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.base.errors import UsageError
 from momlint.run.workers.shards import TARGET
-from momlint.run.workers.work import Common, Runner, UnitFault, Work, new_key
+from momlint.run.workers.work import Runner, UnitFault, Work
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -67,34 +67,20 @@ class PlanParts(Work[Written]):
     result_type: ClassVar[type[Any]] = Written
     sharded_by: ClassVar[str] = "destination"
 
-    def __init__(self, network: PlanInput | None, bounds: Sequence[int], folder: str, form: Form) -> None:
+    def __init__(self, network: PlanInput, bounds: Sequence[int], folder: str, form: Form) -> None:
         self._network = network
-        self._key = new_key()
         self._bounds = list(bounds)
         self._folder = folder
         self._form: Form = form
-
-    def __getstate__(self) -> dict[str, Any]:
-        return {**self.__dict__, "_network": None}
 
     @property
     def units(self) -> int:
         """Return the number of destination blocks."""
         return len(self._bounds) - 1
 
-    @property
-    def common(self) -> Common:
-        """Return the shared network."""
-        return Common(self._key, self._network)
-
-    def bind(self, common: Any) -> None:
-        """Restore the shared network."""
-        self._network = common
-
     def run(self, unit: int) -> Written:
         """Plan one block of destinations in all colours."""
         network = self._network
-        assert network is not None
         first, arcs, n = self._bounds[unit], network.arcs, len(network.brokers)
         dests = np.arange(first, self._bounds[unit + 1])
         solved = solve(

@@ -22,7 +22,6 @@ class Processes:
     """A runner with up to `jobs` child processes, started on demand. Use it as a context manager."""
 
     name = "process"
-    is_remote = False
 
     def __init__(self, jobs: int, limits: ShardLimits, say: Say = lambda _: None) -> None:
         self.workers = jobs

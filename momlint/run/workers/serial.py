@@ -16,7 +16,6 @@ class Serial:
 
     name = "serial"
     workers = 1
-    is_remote = False
 
     def __init__(self, say: Callable[[str], None] = lambda _: None) -> None:
         self._say = say
@@ -29,9 +28,6 @@ class Serial:
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order."""
-        work.take_helper(self)
-        if work.common is not None:
-            work.bind(work.common.value)
         for unit in range(work.units):
             self._say(f"task {unit + 1} of {work.units}")
             try:

@@ -23,14 +23,16 @@ from momlint.base.errors import InternalError, UsageError
 from momlint.base.phrasing import phrase
 from momlint.run.workers import bootstrap, columns
 from momlint.run.workers.existing_spark import session_for
+from momlint.run.workers.frames import packed
 from momlint.run.workers.guard import ShardLimits
 from momlint.run.workers.package import REQUIREMENTS, packed_momlint
 from momlint.run.workers.session import STOP_SECONDS, SparkDriver, first_line, is_local, run_in_thread, text_of
 from momlint.run.workers.shards import cut
+from momlint.run.workers.sources import Sources, sources_of
 from momlint.run.workers.spark_jobs import jobs_on
 from momlint.run.workers.spark_progress import ShardRun, SparkProgress
-from momlint.run.workers.work import Common, Work, new_key
-from momlint.run.workers.worker import SHARD_RUN, SHARD_RUNS, DescribeWorkers, SparkJob, WorkerEnvironment, packed
+from momlint.run.workers.work import JobInputs, Work, new_key
+from momlint.run.workers.worker import SHARD_RUN, SHARD_RUNS, DescribeWorkers, SparkJob, WorkerEnvironment
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -57,7 +59,6 @@ class OnSpark:
     """
 
     name = "spark"
-    is_remote = True
 
     def __init__(
         self,
@@ -76,8 +77,8 @@ class OnSpark:
         is_new_application = isinstance(self.session, SparkDriver) and not is_local(self.session.master)
         self._patience = patience if is_new_application else float("inf")
         self._key = new_key()
-        #: The latest shared value, packed, by its key.
-        self._common: dict[str, bytes] = {}
+        self._inputs: JobInputs | None = None
+        self._sources = Sources()
         self._notes = SparkProgress(note)
         self._runs: list[ShardRun] = []
 
@@ -115,7 +116,8 @@ class OnSpark:
 
     def table(self, work: Work[Any], shards: Sequence[Sequence[int]]) -> pa.Table:
         """Run `shards` and return an unordered table with one row per work unit."""
-        table = self.collect(lambda: self.frame(work, shards), len(shards))
+        sources = self.sources(work)
+        table = self.collect(lambda: self.frame(work, shards, sources), len(shards))
         # Spark uses a different field name for list items.
         return table.cast(columns.schema(work.result_type))
 
@@ -126,7 +128,7 @@ class OnSpark:
             self._runs += filter(None, SHARD_RUNS.read(chunk))
         return table.drop_columns(SHARD_RUN)
 
-    def frame(self, work: Work[Any], shards: Sequence[Sequence[int]]) -> Any:
+    def frame(self, work: Work[Any], shards: Sequence[Sequence[int]], sources: Sources) -> Any:
         """Return a lazy DataFrame of results and `SHARD_RUN`, with a row per work unit and a partition per shard."""
         from pyspark import cloudpickle
         from pyspark.sql.pandas.types import from_arrow_schema
@@ -139,6 +141,7 @@ class OnSpark:
             shards=[list(shard) for shard in shards],
             limits=self._limits,
             folder=os.getcwd(),
+            sources=sources,
         )
         by_value: Any = cloudpickle.register_pickle_by_value
         by_value(bootstrap)
@@ -150,18 +153,19 @@ class OnSpark:
             requirements={**REQUIREMENTS, **work.requirements},
             key=new_key(),
             job=packed(job),
-            common=self._packed_common(work.common),
         )
         schema = columns.schema(work.result_type).append(pa.field(SHARD_RUN, SHARD_RUNS.type))
         numbers = self.session.spark.range(0, len(shards), 1, max(1, len(shards)))
         return numbers.mapInArrow(function, from_arrow_schema(schema))
 
-    def _packed_common(self, common: Common | None) -> bytes | None:
-        if common is None:
-            return None
-        if common.key not in self._common:
-            self._common = {common.key: packed(common.value)}
-        return self._common[common.key]
+    def sources(self, work: Work[Any]) -> Sources:
+        """Return the text of a job. Call this outside `watched`, because only the main thread has time limits.
+
+        All stages of a divided check have the same `inputs`, and so get the same text.
+        """
+        if (inputs := work.inputs) is not self._inputs:
+            self._inputs, self._sources = inputs, sources_of(inputs)
+        return self._sources
 
     def places(self, count: int) -> list[WorkerEnvironment]:
         """Run `count` shards and return the Python environment of the worker that ran each."""

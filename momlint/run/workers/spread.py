@@ -7,7 +7,7 @@ routed topology as arrays.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
@@ -22,7 +22,6 @@ from momlint.model.topology.takeover import Takeovers
 from momlint.run.workers.expected import path_seconds
 from momlint.run.workers.parts import (
     DecideParts,
-    SharedOverlay,
     SurveyParts,
     SweepParts,
     TimeParts,
@@ -32,8 +31,8 @@ from momlint.run.workers.parts import (
     whole_timings,
     whole_verdict,
 )
-from momlint.run.workers.shards import TARGET
-from momlint.run.workers.work import Runner, Work, new_key
+from momlint.run.workers.shards import FROM, TARGET
+from momlint.run.workers.work import Runner, Work
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -71,30 +70,37 @@ WITNESS_ARC, WITNESS_TO_GRAPH = 0.1e-6, 2
 SWEEP_ENTRY = 0.6e-6
 #: The most blocks of budgets for each worker. Each block has a fixed cost that grows with the colours.
 _BLOCKS_PER_WORKER = 4
-#: Sending the topology and the topic classes costs the driver so much that fewer workers save no time.
+#: Copying the topology and merging the topic classes cost so much that fewer workers save no time.
 _WORKERS_FOR_PUBLICATIONS = 4
-#: Queries below this many CPU seconds run locally, because sending the overlay would cost more.
-FROM = 3.0
 
 
 class Parts:
     """Distributes queries over a runner. Each method returns None if its query should run locally.
 
     `least` is the minimum CPU seconds of a distributed query. `target` is the target seconds per part. A query
-    about delivery or connectivity has at least `colour_parts` blocks of colours.
+    about delivery or connectivity has at least `colour_parts` blocks of colours. An estimate that comes from a clock
+    must pass through `agreed`, which returns the same value on all workers.
     """
 
-    def __init__(self, runner: Runner, least: float = FROM, target: float = TARGET, colour_parts: int = 1) -> None:
+    def __init__(
+        self,
+        runner: Runner,
+        least: float = FROM,
+        target: float = TARGET,
+        colour_parts: int = 1,
+        agreed: Callable[[float], float] = float,
+    ) -> None:
         self._runner = runner
         self._least = least
         self._target = target
         self._colour_parts = colour_parts
-        self._shared: list[SharedOverlay] = []
+        self._agreed = agreed
 
     def search(self, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> Sequence[ShardResult] | None:
         """Search the topic classes of a bridged topology in parallel."""
         from momlint.run.workers.topics import search_shards
 
+        seconds = self._agreed(seconds)
         if seconds < self._least or len(shards) < 2:
             return None
         return search_shards(self._runner, searcher, shards, seconds)
@@ -120,9 +126,10 @@ class Parts:
         """Check the colours of a bridged topology from number `first` in parallel."""
         from momlint.run.workers.topics import CheckColours
 
-        work = CheckColours(failures, first)
-        if seconds < self._least or work.units < 2:
+        seconds = self._agreed(seconds)
+        if seconds < self._least or len(failures.pending) - first < 2:
             return None
+        work = CheckColours(failures, first, failures.pending[first:])
         return [*self._runner.run(work, [seconds / work.units] * work.units)]
 
     def risks(self, screening: Screening, seconds: float) -> Sequence[Risks] | None:
@@ -141,6 +148,7 @@ class Parts:
         """Check the failures that stop stores of a bridged topology in parallel."""
         from momlint.run.workers.topics import CheckTrials
 
+        seconds = self._agreed(seconds)
         work = CheckTrials(previews)
         if seconds < self._least or work.units < 2:
             return None
@@ -179,7 +187,7 @@ class Parts:
         colour_parts = max(self._colour_parts, round(parts / len(pairs)))
         colours = np.array_split(question.colours, min(len(question.colours), colour_parts))
         work = DecideParts(
-            self._shared_overlay(overlay),
+            overlay,
             engine,
             timeout,
             question.kind,
@@ -224,7 +232,7 @@ class Parts:
             return None
         count = min(len(asked), self._part_count(seconds))
         blocks = [block.tolist() for block in np.array_split(np.asarray(asked), count)]
-        work = SurveyParts(self._shared_overlay(overlay), engine, timeout, elements, blocks)
+        work = SurveyParts(overlay, engine, timeout, elements, blocks)
         parts = list(self._runner.run(work, [seconds / count] * count))
         return InParts(whole_survey(parts), reasons_of(parts))
 
@@ -246,7 +254,7 @@ class Parts:
         count = min(len(sources), self._part_count(seconds))
         bounds = np.linspace(0, len(sources), count + 1).astype(int).tolist()
         work = TimeParts(
-            self._shared_overlay(overlay),
+            overlay,
             list(processing),
             sources.astype(np.int32),
             dests.astype(np.int32),
@@ -267,7 +275,7 @@ class Parts:
             return None
         block_size = max(1, -(-size // self._part_count(seconds)))
         dest_blocks = list(blocks(overlay, block_size))
-        work = SweepParts(self._shared_overlay(overlay), kind, timeout, dest_blocks)
+        work = SweepParts(overlay, kind, timeout, dest_blocks)
         return list(self._runner.run(work, [seconds / len(dest_blocks)] * len(dest_blocks)))
 
     def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
@@ -315,9 +323,11 @@ class Parts:
         seconds = path_seconds(model.is_stub.count(False), len(query.routes), depth, query.most)
         if seconds < self._least or not query.routes:
             return None
-        shared, topology = self._shared_model(model, model.overlay)
+        overlay, topology = _model_inputs(model, model.overlay)
         measured = MeasuredRoutes()
-        for part in self._run(MeasureParts(shared, self._bounds(len(query.routes), seconds), topology, query), seconds):
+        for part in self._run(
+            MeasureParts(overlay, self._bounds(len(query.routes), seconds), topology, query), seconds
+        ):
             measured.add(part.measured())
         return measured
 
@@ -333,9 +343,9 @@ class Parts:
         seconds = path_seconds(model.is_stub.count(False), sum(routes), depth, overlay.colours)
         if seconds < self._least:
             return None
-        shared, topology = self._shared_model(model, overlay)
+        overlay, topology = _model_inputs(model, overlay)
         found = FoundPaths()
-        for part in self._run(PathParts(shared, self._bounds(len(routes), seconds), topology, query), seconds):
+        for part in self._run(PathParts(overlay, self._bounds(len(routes), seconds), topology, query), seconds):
             found.add(part.found())
         return found
 
@@ -347,8 +357,8 @@ class Parts:
 
         if seconds < self._least or not queries:
             return None
-        shared, topology = self._shared_model(model, model.overlay)
-        work = SolveBudgetParts(shared, self._bounds(len(queries), seconds), topology, queries, solver, limits)
+        overlay, topology = _model_inputs(model, model.overlay)
+        work = SolveBudgetParts(overlay, self._bounds(len(queries), seconds), topology, queries, solver, limits)
         parts = self._run(work, seconds)
         found = {model.budgets[position] for part in parts for position in part.positions}
         return InParts(found, tuple(part.undecided for part in parts if part.undecided is not None))
@@ -362,23 +372,16 @@ class Parts:
         count = min(items, self._part_count(seconds), _BLOCKS_PER_WORKER * self._part_count(0))
         return [items * block // count for block in range(count + 1)]
 
-    def _shared_model(self, model: BudgetModel, overlay: Overlay) -> tuple[SharedOverlay, Topology]:
-        """Return what a worker needs for a `BudgetModel`. Its overlay has routes only if they are recovery tables."""
-        if model.has_recovery:
-            return self._shared_overlay(overlay), replace(model.topology, recovery_rows=())
-        return SharedOverlay(new_key(), overlay.without_routes()), model.topology
-
     def _part_count(self, seconds: float) -> int:
         """Return the number of parts for a query of `seconds`: at least two, and at least one per worker."""
         return max(self._runner.workers, round(seconds / self._target), 2)
 
-    def _shared_overlay(self, overlay: Overlay) -> SharedOverlay:
-        """Return the overlay's wrapper. All queries about one overlay share it, so each worker receives it once."""
-        for shared in self._shared:
-            if shared.overlay is overlay:
-                return shared
-        self._shared.append(SharedOverlay(new_key(), overlay))
-        return self._shared[-1]
+
+def _model_inputs(model: BudgetModel, overlay: Overlay) -> tuple[Overlay, Topology]:
+    """Return what a job needs for its own `BudgetModel`. The overlay has routes only if they are recovery tables."""
+    if model.has_recovery:
+        return overlay, replace(model.topology, recovery_rows=())
+    return overlay.without_routes(), model.topology
 
 
 def _seconds(engine: str, overlay: Overlay, question: RoutingQuery) -> float:

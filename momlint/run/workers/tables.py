@@ -21,7 +21,7 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.lint import Options
 from momlint.run.workers.shards import TARGET
-from momlint.run.workers.work import Runner, UnitFault, Work
+from momlint.run.workers.work import JobInputs, Runner, UnitFault, Work
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -81,6 +81,11 @@ class ListTables(Work[Layouts]):
     def units(self) -> int:
         """Return the number of files."""
         return len(self.paths)
+
+    @property
+    def inputs(self) -> JobInputs:
+        """Return the paths with their options."""
+        return JobInputs(self.paths, self.options)
 
     def run(self, unit: int) -> Layouts:
         """List the row groups of one file's tables."""

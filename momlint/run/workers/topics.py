@@ -15,13 +15,15 @@ from momlint.analysers.bridged.analyser import SECONDS
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningTask
 from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge
+from momlint.analysers.bridged.model.ports import TopicFamily
+from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.bridged.propagation.plain_results import PlainResults
 from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
 from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
-from momlint.run.workers.work import Common, Runner, UnitFault, Work, new_key
+from momlint.run.workers.work import Runner, UnitFault, Work
 from momlint.source.collector import collector_paused
 
 #: The maximum number of work units per worker.
@@ -37,40 +39,28 @@ class Searched:
     disagreement: str | None = None
 
 
+@dataclass(frozen=True, slots=True)
 class SearchTopics(Work[Searched]):
     """Searches topic patterns. Unit i searches the shards in ``blocks[i]``."""
 
+    searcher: Searcher
+    blocks: Sequence[Sequence[Shard]]
+    #: What the numbers in the shards stand for, for the job's signature.
+    families: Sequence[TopicFamily]
     result_type: ClassVar[type[Any]] = Searched
     sharded_by: ClassVar[str] = "topic"
-
-    def __init__(self, searcher: Searcher, blocks: Sequence[Sequence[Shard]]) -> None:
-        self._searcher = searcher
-        self._blocks = blocks
-        self._key = new_key()
-
-    def __getstate__(self) -> dict[str, Any]:
-        return {**self.__dict__, "_searcher": None}
 
     @property
     def units(self) -> int:
         """Return the number of blocks."""
-        return len(self._blocks)
-
-    @property
-    def common(self) -> Common:
-        """Return the topology, which each worker receives once."""
-        return Common(self._key, self._searcher)
-
-    def bind(self, common: Any) -> None:
-        """Restore the topology."""
-        self._searcher = common
+        return len(self.blocks)
 
     def run(self, unit: int) -> Searched:
         """Search one block within the time limit of a query."""
-        seconds = self._searcher.engines.timeout or SECONDS
+        seconds = self.searcher.engines.timeout or SECONDS
         try:
             with collector_paused():
-                results = limited(seconds, lambda: [*map(self._searcher.run, self._blocks[unit])])
+                results = limited(seconds, lambda: [*map(self.searcher.run, self.blocks[unit])])
         except ReplayError as error:
             return Searched(disagreement=str(error))
         if results is None:
@@ -84,7 +74,7 @@ class SearchTopics(Work[Searched]):
 
 @dataclass(frozen=True, slots=True)
 class Covered:
-    """The result of `PublicationCoverage.part`. None leaves the topics to the driver."""
+    """The result of `PublicationCoverage.part`. None leaves the topics to the caller."""
 
     part: str | None = None
 
@@ -109,16 +99,16 @@ class FollowPublications(Work[Covered]):
             with collector_paused():
                 return Covered(self.coverage.part(self.blocks[unit]))
         except (TooLarge, ReplayError):
-            return Covered()  # The driver gets the same error, and reports it.
+            return Covered()  # The caller gets the same error, and reports it.
 
     def undecided(self, unit: int, fault: UnitFault) -> Covered:
-        """Leave the topics to the driver."""
+        """Leave the topics to the caller."""
         return Covered()
 
 
 @dataclass(frozen=True, slots=True)
 class Screened:
-    """The answer to a task of a screening. None leaves it to the driver."""
+    """The answer to a task of a screening. None leaves it to the caller."""
 
     risks: Risks | None = None
 
@@ -143,7 +133,7 @@ class ScreenFailures(Work[Screened]):
             return Screened(self.screening.answer(self.tasks[unit]))
 
     def undecided(self, unit: int, fault: UnitFault) -> Screened:
-        """Leave the task to the driver."""
+        """Leave the task to the caller."""
         return Screened()
 
 
@@ -153,13 +143,15 @@ class CheckColours(Work[ColourResult]):
 
     failures: Failures
     first: int
+    #: The scenario of each unit, for the job's signature.
+    scenarios: Sequence[Scenario]
     result_type: ClassVar[type[Any]] = ColourResult
     sharded_by: ClassVar[str] = "colour"
 
     @property
     def units(self) -> int:
         """Return the number of scenarios."""
-        return len(self.failures.pending) - self.first
+        return len(self.scenarios)
 
     def run(self, unit: int) -> ColourResult:
         """Check one scenario."""
@@ -167,7 +159,7 @@ class CheckColours(Work[ColourResult]):
             return ColourResult.of(self.failures.preview(self.first + unit, self.failures.timeout or SECONDS))
 
     def undecided(self, unit: int, fault: UnitFault) -> ColourResult:
-        """Leave the scenario to the driver."""
+        """Leave the scenario to the caller."""
         return ColourResult()
 
 
@@ -200,7 +192,7 @@ def search_shards(runner: Runner, searcher: Searcher, shards: Sequence[Shard], s
     bounds = [len(shards) * number // count for number in range(count + 1)]
     blocks = [shards[begin:end] for begin, end in pairwise(bounds)]
     results: list[ShardResult] = []
-    searched = [*runner.run(SearchTopics(searcher, blocks), [seconds / count] * count)]
+    searched = [*runner.run(SearchTopics(searcher, blocks, searcher.families), [seconds / count] * count)]
     for block, result in zip(blocks, searched, strict=True):
         if result.disagreement is not None:
             raise ReplayError(result.disagreement)

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import uuid
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, Literal, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, Literal, NamedTuple, Protocol, TypeAlias, TypeVar
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.recovery.parquet import Fetched
+    from momlint.lint import Options, Unit
 
 R = TypeVar("R")
 
@@ -35,14 +36,17 @@ class UnitFault:
     help: str
 
 
+class JobInputs(NamedTuple):
+    """The topology files and deployments of a job, with the options that limit what they may read."""
+
+    paths: Sequence[Unit]
+    options: Options
+
+
 class Work(ABC, Generic[R]):
-    """A picklable job whose work units each return a picklable `R`.
+    """A picklable job whose work units each return a picklable `R`."""
 
-    `common` is a value that several jobs share, such as an overlay. It is sent to each worker once, separately from the
-    job. `bind` restores it before the first unit runs.
-    """
-
-    #: The type of a unit's result, for the columns of Arrow (see `momlint.run.workers.columns`).
+    #: The type of a unit's result, for the columns of Arrow (see `columns`). The stages of a divided check need none.
     result_type: ClassVar[type[Any]]
     #: What the work is divided by, as in "12 shards by topic".
     sharded_by: ClassVar[str] = "task"
@@ -55,15 +59,13 @@ class Work(ABC, Generic[R]):
         """Return the number of work units, which are numbered from 0."""
 
     @property
-    def common(self) -> Common | None:
-        """Return the shared value, or None if the job has none."""
+    def inputs(self) -> JobInputs | None:
+        """Return what the units check, so that Spark can send its text. With None, workers need the driver's folder."""
         return None
 
-    def bind(self, common: Any) -> None:
-        """Restore the shared value after unpickling."""
-
-    def take_helper(self, helper: Runner) -> None:
-        """Accept a runner to which this job's work units may delegate work."""
+    def serve(self, unit: int, tasks: TaskQueue) -> None:
+        """Finish the current task, which is `unit`. A job that keeps state on its stack may finish later tasks too."""
+        tasks.finish(self.run(unit))
 
     @abstractmethod
     def run(self, unit: int) -> R:
@@ -74,14 +76,32 @@ class Work(ABC, Generic[R]):
         """Return the substitute result for a work unit that hung or crashed."""
 
 
-class Runner(Protocol):
-    """Runs jobs in this process, in a pool or on Spark. `workers` is the number of concurrent shards."""
+class Task(NamedTuple):
+    """One work unit of a job."""
 
-    workers: int
+    work: Work[Any]
+    unit: int
+
+
+class TaskQueue(Protocol):
+    """The tasks of one worker."""
+
+    def current(self) -> Task | None:
+        """Return the first unfinished task, and wait for it if necessary. Return None if no more will come."""
+
+    def finish(self, result: object) -> None:
+        """Send the result of the current task."""
+
+    def restart_deadline(self) -> None:
+        """Give the current task its whole time limit again."""
+
+
+class Runner(Protocol):
+    """Runs jobs in this process, in a pool or on Spark."""
 
     @property
-    def is_remote(self) -> bool:
-        """Return whether the workers may be on other machines."""
+    def workers(self) -> int:
+        """Return the number of concurrent shards."""
         ...
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
@@ -89,20 +109,6 @@ class Runner(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Common:
-    """A value that jobs share. `key` must come from `new_key`, because workers cache values across runs."""
-
-    key: str
-    value: Any
-
-
 def new_key() -> str:
     """Return a key that is unique across processes."""
     return uuid.uuid4().hex
-
-
-def run_units(work: Work[R], units: Iterable[int]) -> Iterator[tuple[int, R]]:
-    """Run `units` in order and yield (unit, result)."""
-    for unit in units:
-        yield unit, work.run(unit)

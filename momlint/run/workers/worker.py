@@ -8,11 +8,9 @@ from __future__ import annotations
 
 import atexit
 import os
-import pickle
 import platform
 import sys
 import time
-import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
@@ -20,8 +18,11 @@ from typing import Any, ClassVar
 import pyarrow as pa
 
 from momlint import version
+from momlint.base.access import MEGABYTE
 from momlint.run.workers.columns import batch, column_of
+from momlint.run.workers.frames import unpacked
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
+from momlint.run.workers.sources import MAX_BYTES, Sources
 from momlint.run.workers.spark_progress import ShardRun
 from momlint.run.workers.work import UnitFault, Work
 
@@ -42,7 +43,8 @@ class SparkJob:
     work: Work[Any]
     shards: Sequence[Sequence[int]]
     limits: ShardLimits
-    folder: str | None
+    folder: str
+    sources: Sources
 
 
 @atexit.register
@@ -56,51 +58,45 @@ class _WorkerState:
 
     key: ClassVar[str] = ""
     job: ClassVar[SparkJob | None] = None
-    common: ClassVar[dict[str, Any]] = {}
     guard: ClassVar[ChildSupervisor | None] = None
     guarded_check: ClassVar[str] = ""
 
 
-def packed(value: object) -> bytes:
-    """Serialise a job or its shared value for `serve`."""
-    return zlib.compress(pickle.dumps(value, pickle.HIGHEST_PROTOCOL), level=1)
-
-
-def _unpacked(data: bytes) -> Any:
-    return pickle.loads(zlib.decompress(data))
-
-
-def serve(key: str, job: bytes, common: bytes | None, batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
+def serve(key: str, job: bytes, batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
     """Run the shards whose numbers are in `batches` and yield their results as record batches.
 
-    `job` is a `packed` `SparkJob`, and `key` identifies it among all checks. `common` is its `packed` shared value.
+    `job` is a `packed` `SparkJob`, and `key` identifies it among all checks.
     """
-    spark_job = _job(key, job, common)
+    spark_job = _job(key, job)
+    _require_folder(spark_job)
     guard = _guard(spark_job)
     for numbers in batches:
         for number in numbers.column(0).to_pylist():
             begun = time.monotonic()
-            rows = list(guard.run(spark_job.work, spark_job.shards[number]))
+            rows = list(guard.run(spark_job.work, spark_job.shards[number], spark_job.sources.snapshot))
             runs: list[ShardRun | None] = [None] * len(rows)
             runs[0] = ShardRun(spark_job.stage, number, platform.node(), os.getpid(), time.monotonic() - begun)
             results = batch(spark_job.work.result_type, rows)
             yield pa.record_batch([*results.columns, SHARD_RUNS.write(runs)], [*results.schema.names, SHARD_RUN])
 
 
-def _job(key: str, job: bytes, common: bytes | None) -> SparkJob:
-    """Return the job with this key. Unpack it and its shared value only if this process does not have them yet."""
+def _job(key: str, job: bytes) -> SparkJob:
+    """Return the job with this key. Unpack it only if this process does not have it yet."""
     if _WorkerState.job is None or _WorkerState.key != key:
-        spark_job: SparkJob = _unpacked(job)
-        shared = spark_job.work.common
-        if shared is not None:
-            assert common is not None
-            if shared.key not in _WorkerState.common:
-                # Keep only one overlay, because topologies are checked one after another.
-                _WorkerState.common.clear()
-                _WorkerState.common[shared.key] = _unpacked(common)
-            spark_job.work.bind(_WorkerState.common[shared.key])
+        spark_job: SparkJob = unpacked(job)
         _WorkerState.key, _WorkerState.job = key, spark_job
     return _WorkerState.job
+
+
+def _require_folder(job: SparkJob) -> None:
+    """Raise `RuntimeError` if the job reads files that it has not brought, and the driver's folder is missing."""
+    # The paths in a snapshot from Windows mean nothing on another system.
+    is_self_contained = job.sources.is_complete and os.path.isabs(job.folder)
+    if not (is_self_contained or os.path.isdir(job.folder)):
+        raise RuntimeError(
+            f"there is no folder {job.folder} on the worker {platform.node()}: workers need broker configuration, "
+            f"recovery tables and topology files beyond {MAX_BYTES // MEGABYTE} MB under the same paths"
+        )
 
 
 def _guard(job: SparkJob) -> ChildSupervisor:
@@ -112,11 +108,6 @@ def _guard(job: SparkJob) -> ChildSupervisor:
         guard.close()
         _WorkerState.guard = None
     if _WorkerState.guard is None:
-        if job.folder is not None and not os.path.isdir(job.folder):
-            raise RuntimeError(
-                f"there is no folder {job.folder} on the worker {platform.node()}: workers read the "
-                "files themselves and need them under the same paths"
-            )
         _WorkerState.guard = ChildSupervisor(job.limits, job.folder)
         _WorkerState.guarded_check = job.check
     return _WorkerState.guard

@@ -8,7 +8,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from momlint.run.workers.work import Common, Runner, UnitFault, Work
+from momlint.run.workers.divided import AdvanceCheck, RunShares
+from momlint.run.workers.work import Runner, UnitFault, Work
 
 
 class Gated(Work[Any]):
@@ -20,13 +21,6 @@ class Gated(Work[Any]):
     @property
     def units(self) -> int:
         return self.work.units
-
-    @property
-    def common(self) -> Common | None:
-        return self.work.common
-
-    def bind(self, common: Any) -> None:
-        self.work.bind(common)
 
     def run(self, unit: int) -> Any:
         result = self.work.run(unit)
@@ -47,8 +41,13 @@ class Watching:
 
     def __init__(self, runner: Runner, gated: type | None = None, gate: Path = Path()) -> None:
         self.runner, self.gated, self.gate = runner, gated, gate
-        self.is_remote = runner.is_remote
         self.jobs: list[Work[Any]] = []
+
+    @property
+    def names(self) -> list[str]:
+        """Return the class names of the jobs. A divided check contributes those of its stages."""
+        jobs = [job for job in self.jobs if not isinstance(job, AdvanceCheck)]
+        return [job.stage.name if isinstance(job, RunShares) else type(job).__name__ for job in jobs]
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
         self.jobs.append(work)

@@ -8,7 +8,7 @@ from pathlib import Path
 HANGING = "hangs.mom.yaml"
 
 _SITE = f"""\
-import sys, time, traceback
+import os, sys, time, traceback
 
 def hang(event, arguments):
     if event == "open" and isinstance(arguments[0], str) and arguments[0].endswith({HANGING!r}):
@@ -16,7 +16,14 @@ def hang(event, arguments):
         if not any(frame.f_code.co_name in ("units_of", "_mentions") for frame, _ in traceback.walk_stack(None)):
             time.sleep(10_000)
 
+def hang_on_text(path, resolve=os.path.realpath, **options):
+    # A Spark worker receives the text, and opens no file.
+    if str(path).endswith({HANGING!r}) and sys._getframe(1).f_code.co_name == "open_bytes":
+        time.sleep(10_000)
+    return resolve(path, **options)
+
 sys.addaudithook(hang)
+os.path.realpath = hang_on_text
 """
 
 

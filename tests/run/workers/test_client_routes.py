@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from momlint.lint import Options
-from momlint.run.workers.topics import CheckColours
 from momlint.run.workers.work import Runner
 from tests.analysers.bridged.requirements.applications import Project
 from tests.readers.inputs.packagings.workloads import PRODUCTS, compose
@@ -28,7 +27,7 @@ def test_spark_finds_a_client_without_a_standby(spark: Runner, tmp_path: Path, m
     distributed = check_files(files, Options(), runner, least=0)
     assert rendered(distributed) == rendered(lint_files(files, Options()))
     assert [(finding.data["client"], finding.data["colour"]) for finding in distributed.findings] == [("books", "both")]
-    assert CheckColours in map(type, runner.jobs)
+    assert "CheckColours" in runner.names
 
 
 @pytest.mark.slow

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import os
-import queue
 import signal
 import subprocess
 import sys
@@ -16,7 +15,6 @@ import pytest
 
 from momlint.base.errors import InternalError
 from momlint.base.process_limit import POLL_SECONDS, ProcessLimit
-from momlint.run.workers import child
 from momlint.run.workers.frames import read_frame, write_frame
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
 from tests.run.workers.processes import is_running
@@ -177,20 +175,6 @@ def test_a_busy_child_exits_with_its_guard() -> None:
             return
         time.sleep(0.1)
     pytest.fail("the child outlives its guard")
-
-
-def test_stale_replies_are_discarded() -> None:
-    tasks: queue.SimpleQueue[object] = queue.SimpleQueue()
-    helper = child._Helper(tasks, io.BytesIO())
-    tasks.put(("results", 1, ["one"]))
-    assert list(helper.run(ScriptedWork(("one",)), [1.0])) == ["one"]
-    # Abort the second request, so that its reply arrives during the third.
-    tasks.put(None)
-    with pytest.raises(TypeError):
-        list(helper.run(ScriptedWork(("two",)), [1.0]))
-    tasks.put(("results", 2, ["two"]))
-    tasks.put(("results", 3, ["three"]))
-    assert list(helper.run(ScriptedWork(("three",)), [1.0])) == ["three"]
 
 
 def test_arrays_in_frames() -> None:

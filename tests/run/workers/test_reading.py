@@ -20,9 +20,8 @@ from momlint.readers.inputs.units import units_of
 from momlint.readers.products.registry import PRODUCTS
 from momlint.run.workers import Processes, ShardLimits, columns
 from momlint.run.workers.check import read_on_workers
-from momlint.run.workers.files import AttemptLargeFile
+from momlint.run.workers.divided import AdvanceCheck
 from momlint.run.workers.reading import ReadFiles
-from momlint.run.workers.topics import CheckColours
 from momlint.run.workers.work import UnitFault
 from tests.findings.masking.evaluated_inputs import FIRST, INPUTS, SECOND
 from tests.run.workers.gated import Watching
@@ -37,12 +36,9 @@ class ThroughArrow:
     """Runs jobs in this process as Spark does: without the driver's cache, and with results in Arrow columns."""
 
     workers = 2
-    is_remote = True
 
     def run(self, work, seconds):
         sent = pickle.loads(pickle.dumps(work))
-        if work.common is not None:
-            sent.bind(work.common.value)
         results = [(unit, contextvars.Context().run(sent.run, unit)) for unit in range(work.units)]
         table = pa.Table.from_batches([columns.batch(work.result_type, results)])
         return (result for _, result in columns.rows(work.result_type, table))
@@ -71,8 +67,8 @@ def test_the_driver_reads_no_broker_of_a_large_deployment(shape: str, tmp_path: 
     monkeypatch.setattr(outlines, "read_outline", lambda *arguments: pytest.fail(f"the driver read {arguments}"))
     # A search that takes no time is never worth distributing.
     monkeypatch.setattr(shards, "time", SimpleNamespace(process_time=lambda: 0.0))
-    assert rendered(check_files(files, options, runner, large=0, least=0)) == expected
-    assert [*map(type, runner.jobs)] == [ReadFiles, AttemptLargeFile]
+    assert rendered(check_files(files, options, runner, large=0, least=1e-9)) == expected
+    assert [*map(type, runner.jobs)] == [ReadFiles, AdvanceCheck]
 
 
 @pytest.mark.slow
@@ -84,7 +80,7 @@ def test_the_driver_reads_the_files_of_a_lost_block(tmp_path: Path) -> None:
             return [work.undecided(0, UnitFault("crash", "the worker crashed", "")) if lost else first, *others]
 
     files, options = searched(write_fleet(tmp_path, 6, "loop"))
-    report = check_files(files, options, LosingFirstBlock(), large=0, least=0)
+    report = check_files(files, options, LosingFirstBlock(), large=0, least=1e-9)
     assert [finding.code for finding in report.findings] == ["MOM801"]
     assert rendered(report) == rendered(lint_files(files, options))
 
@@ -100,13 +96,12 @@ def test_a_file_that_no_worker_can_read_is_reported(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_worker_hands_back_a_deployment_whose_queries_are_worth_distributing(tmp_path: Path, monkeypatch) -> None:
+def test_workers_divide_a_deployment_whose_queries_are_worth_distributing(tmp_path: Path) -> None:
     files, runner = fleet_with_colours(tmp_path, "dual-homed"), Watching(ThroughArrow())
-    monkeypatch.setattr("momlint.run.workers.check.expected_seconds", lambda paths, *_, **__: [0.0] * len(paths))
     assert rendered(check_files(files, Options(), runner, large=0, least=0)) == rendered(lint_files(files, Options()))
     jobs = [*map(type, runner.jobs)]
-    assert jobs[:2] == [ReadFiles, AttemptLargeFile]
-    assert CheckColours in jobs[2:]
+    assert jobs[:2] == [ReadFiles, AdvanceCheck]
+    assert "CheckColours" in runner.names
 
 
 @pytest.mark.parametrize("name", INPUTS)
@@ -135,4 +130,4 @@ def test_spark_reads_and_checks_a_fleet(spark, tmp_path: Path) -> None:
     files, options = searched(write_fleet(tmp_path, 6, "loop"))
     runner = Watching(spark)
     assert rendered(check_files(files, options, runner, large=0, least=0)) == rendered(lint_files(files, options))
-    assert [*map(type, runner.jobs)][:2] == [ReadFiles, AttemptLargeFile]
+    assert [*map(type, runner.jobs)][:2] == [ReadFiles, AdvanceCheck]

@@ -21,17 +21,16 @@ from momlint.analysers.routed.graph.witnesses import GraphWitnesses
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import witnessed
 from momlint.base import clock
-from momlint.lint import Options, merge
+from momlint.lint import FleetServices, Options, merge
 from momlint.run.workers import Processes, ShardLimits
-from momlint.run.workers.files import CheckLargeFile
+from momlint.run.workers.files import check_on_worker
+from momlint.run.workers.job_copies import private_copy
+from momlint.run.workers.spread import Parts
 from tests.analysers.routed.budgets.estates import random_estate
 from tests.analysers.routed.budgets.walker import disconnected_topics, random_topology, set_budgets
 from tests.run.workers.reports import rendered
 from tests.support.budget import ALL, examples
 from tests.support.checking import check_files, lint_files
-
-pa = pytest.importorskip("pyarrow")
-columns = pytest.importorskip("momlint.run.workers.columns")
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
@@ -43,28 +42,23 @@ BUDGET_RULES = {"MOM601": "latency", "MOM602": "hops", "MOM604": None}
 class Copying:
     """A runner in this process that copies jobs and results as Spark does. Unit 0 of the job `failing` times out."""
 
-    is_remote = False
-
     def __init__(self, workers, failing=None):
         self.workers = workers
         self.units = Counter()
         self._failing = failing
 
     def run(self, work, seconds):
-        copied = pickle.loads(pickle.dumps(work))
-        if work.common is not None:
-            copied.bind(pickle.loads(pickle.dumps(work.common.value)))
+        copied = private_copy(work)
         name = type(work).__name__
         self.units[name] += work.units
         rows = [(unit, copied.run(unit)) for unit in range(work.units)]
         if name == self._failing:
             rows[0] = 0, copied.undecided(0, ShardLimits().deadline_passed())
-        table = pa.Table.from_batches([columns.batch(work.result_type, rows)])
-        return (result for _, result in columns.rows(work.result_type, table))
+        return (pickle.loads(pickle.dumps(result)) for _, result in rows)
 
 
 def sharded(runner, options):
-    return merge([CheckLargeFile("t.yaml", options, least=0.0, helper=runner).run(0)], options)
+    return merge([check_on_worker("t.yaml", options, FleetServices(Parts(runner, least=0.0)))], options)
 
 
 def states(report):

@@ -93,8 +93,9 @@ def test_the_schema_is_the_one_that_was_declared(spark: OnSpark) -> None:
     from pyspark.sql.pandas.types import to_arrow_schema
 
     from momlint.run.workers.files import CheckFiles
+    from momlint.run.workers.sources import Sources
 
-    frame = spark.frame(CheckFiles(("a",), Options()), [[0]])
+    frame = spark.frame(CheckFiles(("a",), Options()), [[0]], Sources())
     assert to_arrow_schema(frame.drop("shard_run").schema).equals(schema(FileResult))
 
 

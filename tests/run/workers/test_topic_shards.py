@@ -28,10 +28,10 @@ from momlint.lint.results import FileResult
 from momlint.lint.topology_passes import check_variant
 from momlint.readers.inputs.opening import open_bytes
 from momlint.run.workers import ShardLimits
+from momlint.run.workers.divided import AdvanceCheck
 from momlint.run.workers.processes import Processes
-from momlint.run.workers.reading import ReadFiles
 from momlint.run.workers.spread import Parts
-from momlint.run.workers.topics import CheckColours, FollowPublications, ScreenFailures, SearchTopics
+from momlint.run.workers.topics import CheckColours, FollowPublications, ScreenFailures
 from momlint.run.workers.work import Runner, UnitFault, Work
 from tests.analysers.bridged.estates import random_estate
 from tests.analysers.bridged.requirements.comparison import disagreements
@@ -66,7 +66,7 @@ def test_a_pool_gives_the_same_report(tmp_path: Path, families: int) -> None:
     with Processes(2, ShardLimits()) as pool:
         runner = Watching(pool)
         assert rendered(check_files(files, OPTIONS, runner, least=0)) == rendered(expected)
-    assert [*map(type, runner.jobs)] == [ReadFiles, SearchTopics]
+    assert runner.names == ["ReadFiles", "SearchTopics"]
 
 
 def test_a_lost_shard_is_undecided(tmp_path: Path) -> None:
@@ -74,6 +74,8 @@ def test_a_lost_shard_is_undecided(tmp_path: Path) -> None:
         workers = 2
 
         def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
+            if isinstance(work, AdvanceCheck):
+                return iter([work.run(0)])
             return (work.undecided(unit, UnitFault("crash", "the worker crashed", "")) for unit in range(work.units))
 
     (finding,) = check_files(ring(tmp_path, 1), OPTIONS, Crashing(), least=0).findings
@@ -95,13 +97,13 @@ def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> N
     with Processes(1, ShardLimits()) as pool:
         runner = Watching(pool)
         assert_equal_reports(files, runner)
-    assert CheckColours in map(type, runner.jobs)
+    assert "CheckColours" in runner.names
 
 
 def test_topics_and_colours_on_spark(spark: OnSpark, spark_notes: list[str], tmp_path: Path) -> None:
     files, runner = fleet_with_colours(tmp_path, "dual-homed"), Watching(spark)
     assert_equal_reports(files, runner)
-    assert {*map(type, runner.jobs)} == {ReadFiles, SearchTopics, CheckColours}
+    assert set(runner.names) == {"ReadFiles", "SearchTopics", "CheckColours"}
     spark.summarise()
     shards, workers = spark_notes[-2:]
     for kind in ("topic", "colour"):
@@ -121,7 +123,7 @@ def test_the_generated_estate_is_sharded_by_topic_and_by_colour(tmp_path: Path) 
 class Copying:
     """Runs the checks of failures on a pickled copy, and in reverse order, as workers may. It keeps the previews."""
 
-    workers, is_remote = 2, False
+    workers = 2
 
     def __init__(self) -> None:
         self.previews: list[ScenarioPreview | None] = []
@@ -222,8 +224,8 @@ def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool)
     file, watching = folder / "topology.yaml", Watching(runner)
     file.write_text(estate_text("weather", 0.04, has_mistake=has_mistake))
     assert_equal_reports([str(file)], watching)
-    assert ScreenFailures in map(type, watching.jobs)
-    assert (CheckColours in map(type, watching.jobs)) == has_mistake
+    assert "ScreenFailures" in watching.names
+    assert ("CheckColours" in watching.names) == has_mistake
 
 
 @pytest.mark.parametrize("has_mistake", [False, True])

@@ -80,12 +80,12 @@ class Searcher:
         self.relay = relay
         self.engines = engines
         self.classes = Classes(relay, may_merge=True)
-        self._families = families
+        self.families = families
         self._cross_check = CrossCheck(engines, Queries())
         self._current: dict[tuple[int, bool], _FamilySearch] = {}
 
     def __reduce__(self) -> tuple[type[Searcher], tuple[Relay, Engines, Sequence[TopicFamily]]]:
-        return Searcher, (self.relay, self.engines, self._families)
+        return Searcher, (self.relay, self.engines, self.families)
 
     def run_all(self, shards: Sequence[Shard], spread: ShardSpread | None) -> Iterator[ShardResult]:
         """Yield the results in order. The search starts here, until its speed shows that workers are worthwhile."""
@@ -149,7 +149,7 @@ class Searcher:
     def _find_faults(self, origin: int, family: int, result: ShardResult) -> Iterator[None]:
         key = family, result.stopped_at_loops
         if key not in self._current:
-            self._current = {key: _FamilySearch(self.relay, self._families[family], result.stopped_at_loops)}
+            self._current = {key: _FamilySearch(self.relay, self.families[family], result.stopped_at_loops)}
         search = self._current[key]
         for topic_class in search.narrow.of(origin):
             if not topic_class.steps[origin, Rewritten()]:

@@ -1,0 +1,36 @@
+"""Reads the files that a topology file names, without expanding or resolving it."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from momlint.base.access import Access
+from momlint.model.topology.files import IncludedFiles, directory, is_address, join
+from momlint.model.topology.load import Loader, filled_documents
+from momlint.model.topology.sections.failures_model import RecoveryFileEntry
+from momlint.model.topology.short_forms.detecting import entries_with_tables
+from momlint.source import Source
+from momlint.source.collector import collector_paused
+
+
+def read_named_files(source: Source, access: Access) -> bool:
+    """Read the includes, rows and messages of each document through `access`.
+
+    Return False if a document also needs broker configuration or local recovery tables.
+    """
+    files, is_complete = IncludedFiles(access, None, None), True
+    for number, document in enumerate(filled_documents(source)):
+        loader = Loader(source, number, document, files)
+        with collector_paused():
+            loader.add(source, document)
+        is_complete &= not loader.is_manifest()
+        for (part, _), checked in zip(loader.loaded.documents, loader.checked, strict=True):
+            folder = directory(part.file)
+            for _, entry in entries_with_tables(checked):
+                if isinstance(entry.for_each, str):
+                    with suppress(OSError, ValueError):  # Loading the topology reports the error.
+                        access.read(join(folder, entry.for_each))
+            recovery = checked.model and checked.model.failures and checked.model.failures.recovery
+            if isinstance(recovery, RecoveryFileEntry):
+                is_complete &= is_address(join(folder, recovery.file))
+    return is_complete

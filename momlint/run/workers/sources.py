@@ -1,0 +1,65 @@
+"""Collect the text of topology files, with their includes, rows and messages, for workers on other machines."""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from typing import NamedTuple
+
+from momlint.base.access import MEGABYTE
+from momlint.base.read_cache import ReadCache
+from momlint.base.snapshots import Snapshot
+from momlint.lint import Options
+from momlint.readers.inputs.kinds import TOPOLOGY, classify
+from momlint.readers.inputs.model import attempt
+from momlint.run.workers.work import JobInputs
+from momlint.source.utf8 import as_utf8
+
+#: Every task of a stage receives its text, so a stage takes no further topology once it has this many bytes.
+MAX_BYTES = 64 * MEGABYTE
+#: A key that may name another file. The same word inside a sentence does not match.
+_NAMING_KEY = re.compile(rb"(?:include|for_each|message|config|deployment|file)\b(?![ \t]+\w)")
+
+
+class Sources(NamedTuple):
+    """The text that travels with a job. If it `is_complete`, the workers need no shared folder."""
+
+    snapshot: Snapshot | None = None
+    is_complete: bool = False
+
+
+def sources_of(inputs: JobInputs | None) -> Sources:
+    """Read the topology files of a job. Workers read broker configuration and recovery tables themselves."""
+    if inputs is None:
+        return Sources()
+    snapshot, is_complete = Snapshot(), True
+    workspace = inputs.options.workspace()
+    # The cache of the run would hide the real paths that it already knows.
+    with ReadCache().active(), snapshot.recording():
+        for path in inputs.paths:
+            if isinstance(path, str) and snapshot.size < MAX_BYTES:
+                read = partial(_read_topology, path, inputs.options)
+                is_complete &= bool(attempt(partial(workspace.in_time, read)))
+            else:
+                is_complete = False
+    return Sources(snapshot, is_complete)
+
+
+def _read_topology(file: str, options: Options) -> bool:
+    """Read a topology file and its parts. Return whether its check reads nothing else."""
+    access = options.access(file)
+    try:
+        data = access.read(file)
+    except OSError:
+        return True  # The snapshot has the error, and the check reports it.
+    if (kind := classify(file, data)) != TOPOLOGY:
+        from momlint.readers.products.registry import kind_of
+
+        if kind or kind_of(file, data):
+            return False
+    if not _NAMING_KEY.search(as_utf8(data)):
+        return True
+    from momlint.model.topology.named_files import read_named_files
+    from momlint.source.readers import read_any
+
+    return read_named_files(read_any(data, file), access)
