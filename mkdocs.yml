@@ -138,6 +138,7 @@ nav:
       - Proofs: design/proofs.md
       - Bridged checks: design/bridged-checks.md
       - Large bridged estates: design/large-estates.md
+      - Divided checks: design/divided-checks.md
       - Broker models: design/broker-models.md
       - Dependencies: design/dependencies.md
   - Source papers: sources.md

@@ -34,7 +34,6 @@ MOVED_MODULES = {
     "momlint.analysers.bridged.outcomes": "momlint.analysers.bridged.propagation.outcomes",
     "momlint.analysers.bridged.paths": "momlint.analysers.bridged.specifications.paths",
     "momlint.analysers.bridged.patterns": "momlint.analysers.bridged.matching.patterns",
-    "momlint.analysers.bridged.plain_results": "momlint.analysers.bridged.propagation.plain_results",
     "momlint.analysers.bridged.ports": "momlint.analysers.bridged.model.ports",
     "momlint.analysers.bridged.possible_paths": "momlint.analysers.bridged.model.possible_paths",
     "momlint.analysers.bridged.prefixes": "momlint.analysers.bridged.model.prefixes",

@@ -23,6 +23,8 @@ OLD_MODULES = sorted(
 #: The old modules that no longer exist under any name.
 REMOVED = frozenset(
     {
+        "momlint.analysers.bridged.plain_results",
+        "momlint.analysers.bridged.propagation.plain_results",
         "momlint.compat.tables",
         "momlint.compat.templates",
         "momlint.estate.compiling",

@@ -2,8 +2,7 @@
 
 Start with `work`, which defines jobs, work units, shards and runners. The runners are in `serial`, `processes` and
 `spark`, and `choose` selects one. `guard` and `child` isolate a unit that hangs or crashes. `check` checks files,
-`spread` distributes the queries of one large topology, and `planning`, `simulations` and `inventory` define the other
-jobs.
+`divided` and `spread` divide one large topology, and `planning`, `simulations` and `inventory` define the other jobs.
 
 `check.check_units` returns the same report as `momlint.lint.lint_units` with any runner. Only Spark runs import
 pyspark.
@@ -15,7 +14,8 @@ pyspark.
 - Spark is called outside the main thread, so Ctrl-C works promptly.
 - `existing_spark` finds the user's Spark, and `session` starts one if there is none. Tasks use only the DataFrame API,
   because Spark Connect has no broadcasts or accumulators.
-- Workers read files directly, because Spark's `binaryFile` is slower. Results return as Arrow columns.
+- Topology files travel as text (see `sources`). Workers read other files directly, because Spark's `binaryFile` is
+  slower. Results return as Arrow columns.
 - Grouping sees only a `BrokerOutline`, in every runner. A whole broker cannot travel as columns, because it holds
   functions and open file systems. Each file is therefore read twice.
 """

@@ -7,12 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, ClassVar, TypeVar
+from typing import ClassVar, TypeVar
 
-from momlint.analysers.routed.budgets.lengths import Aspect, LengthQuery, MeasuredRoutes, RouteLengths, measure_routes
-from momlint.analysers.routed.budgets.longest import LongPath
-from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, BudgetQuery, Route
-from momlint.analysers.routed.budgets.paths import FoundPaths, LengthWitness, PathQuery, search
+from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes, measure_routes
+from momlint.analysers.routed.budgets.model import BudgetModel, BudgetQuery
+from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery, search
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.smt.budgets import refuted
 from momlint.analysers.solving.limits import GaveUp, SolverLimits
@@ -58,95 +57,45 @@ class _OnBudgets(_InBlocks[R]):
         return self._model
 
 
-@dataclass(frozen=True, slots=True)
-class PartLengths:
-    """`MeasuredRoutes` with a checked witness. Lengths may exceed int64, so they travel as JSON."""
-
-    lengths: Any
-    unfinished: list[Route]
-    reasons: list[Phrase | str]
-    refusal: Phrase | str | None = None
-    unchecked: Phrase | str | None = None
-
-    def measured(self) -> MeasuredRoutes:
-        """Return the original lengths."""
-        lengths = {}
-        for (source, dest), peaks, has_latency, is_complete in self.lengths:
-            lengths[source, dest] = RouteLengths({}, set(has_latency), is_complete)
-            for aspect, (length, (size, split, elements)) in peaks:
-                lengths[source, dest].keep(Aspect(*aspect), length, (size, split, tuple(elements)))
-        witness = LengthWitness(refusal=self.refusal, undecided=self.unchecked)
-        return MeasuredRoutes(lengths, witness, dict(zip(self.unfinished, self.reasons, strict=True)))
-
-
 @dataclass
-class MeasureParts(_OnBudgets[PartLengths]):
+class MeasureParts(_OnBudgets[MeasuredRoutes]):
     """Measures the routes of a `query`, and lets the solver check their witness."""
 
     query: LengthQuery
-    result_type: ClassVar[type[Any]] = PartLengths
     sharded_by: ClassVar[str] = "budgeted route"
 
-    def run(self, unit: int) -> PartLengths:
+    def run(self, unit: int) -> MeasuredRoutes:
         """Measure one block of routes."""
         measured = measure_routes(self.model, self.query._replace(routes=self.query.routes[self._block(unit)]))
-        witness, unfinished = measured.witness, measured.unfinished
         if self.query.solver is not None:
-            self.query.solver.check_lengths(witness)
-        rows = []
-        for route, lengths in measured.lengths.items():
-            rows.append((route, [*lengths.peaks.items()], [*lengths.has_latency], lengths.is_complete))
-        return PartLengths(rows, [*unfinished], [*unfinished.values()], witness.refusal, witness.undecided)
+            self.query.solver.check_lengths(measured.witness)
+        return measured
 
-    def undecided(self, unit: int, fault: UnitFault) -> PartLengths:
+    def undecided(self, unit: int, fault: UnitFault) -> MeasuredRoutes:
         """Return the fault's reason for each route of the block."""
-        routes = list(self.query.routes[self._block(unit)])
-        return PartLengths([], routes, [self._reason(unit, fault)] * len(routes))
-
-
-@dataclass(frozen=True, slots=True)
-class PartPaths:
-    """`FoundPaths` with a checked witness. Lengths may exceed int64, so the fields that hold them travel as JSON."""
-
-    worst: Any
-    slowest: Any
-    exceeded: Any
-    unfinished: dict[int, Phrase | str]
-    refusal: Phrase | str | None = None
-    unchecked: Phrase | str | None = None
-
-    def found(self) -> FoundPaths:
-        """Return the original paths."""
-        worst = {}
-        for budget, (length, limit, colour, home, source, arcs) in self.worst:
-            path = tuple(Arc(*arc) for arc in arcs)
-            worst[Budget(*budget)] = LongPath(length, limit, colour, (home[0], home[1]), source, path)
-        witness = LengthWitness({Budget(*budget) for budget in self.exceeded}, set(), self.refusal, self.unchecked)
-        return FoundPaths(worst, self.slowest, witness, self.unfinished)
+        routes = self.query.routes[self._block(unit)]
+        return MeasuredRoutes(unfinished=dict.fromkeys(routes, self._reason(unit, fault)))
 
 
 @dataclass
-class PathParts(_OnBudgets[PartPaths]):
+class PathParts(_OnBudgets[FoundPaths]):
     """Searches the longest paths of the subscriptions of a `query`, and lets the solver check their witness."""
 
     query: PathQuery
-    result_type: ClassVar[type[Any]] = PartPaths
     sharded_by: ClassVar[str] = "budgeted topic and destination"
 
-    def run(self, unit: int) -> PartPaths:
+    def run(self, unit: int) -> FoundPaths:
         """Search one block of subscriptions."""
         query = self.query._replace(subscriptions=self.query.subscriptions[self._block(unit)])
         found = search(self.model, self.overlay, query)
-        witness = found.witness
         if query.solver is not None:
-            query.solver.check_lengths(witness)
-        worst, exceeded = [*found.worst.items()], [*witness.exceeded]
-        return PartPaths(worst, found.slowest, exceeded, found.unfinished, witness.refusal, witness.undecided)
+            query.solver.check_lengths(found.witness)
+        return found
 
-    def undecided(self, unit: int, fault: UnitFault) -> PartPaths:
+    def undecided(self, unit: int, fault: UnitFault) -> FoundPaths:
         """Return the fault's reason for each topic of the block."""
         topics = [budget.topic for budget, _ in self.query.subscriptions[self._block(unit)]]
-        return PartPaths([], 0, [], dict.fromkeys(topics, self._reason(unit, fault)))
+        return FoundPaths(unfinished=dict.fromkeys(topics, self._reason(unit, fault)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,7 +113,6 @@ class SolveBudgetParts(_OnBudgets[RefutedBudgets]):
     queries: Sequence[BudgetQuery]
     solver: str
     limits: SolverLimits
-    result_type: ClassVar[type[Any]] = RefutedBudgets
     sharded_by: ClassVar[str] = "budgeted topic and destination"
 
     def run(self, unit: int) -> RefutedBudgets:

@@ -1,7 +1,4 @@
-"""Define the jobs that search for combined failures, which disconnect a broker pair only together.
-
-Their overlays have no routes and no colours, so each job carries its own.
-"""
+"""Define the jobs that search for combined failures, which disconnect a broker pair only together."""
 
 from __future__ import annotations
 
@@ -9,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import zip_longest
-from typing import Any, ClassVar
+from typing import ClassVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -23,12 +20,10 @@ from momlint.analysers.routed.questions.failures import (
     CutAnswer,
     CutSearch,
     FailureEngine,
-    Smallest,
-    Tolerated,
 )
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.analysers.routed.questions.spread import PartSolver
-from momlint.base.phrasing import Phrase, phrase
+from momlint.base.phrasing import phrase
 from momlint.run.workers.work import UnitFault, Work
 
 
@@ -38,20 +33,12 @@ def links_only(overlay: Overlay) -> Overlay:
 
 
 @dataclass(frozen=True, slots=True)
-class SearchedBranches:
-    """The branches that one unit has searched."""
-
-    branches: list[Branch]
-
-
-@dataclass(frozen=True, slots=True)
-class BranchParts(Work[SearchedBranches]):
+class BranchParts(Work[list[Branch]]):
     """Searches the graph engine's branches. Early ones take longest, so unit i takes every `count`-th from i."""
 
     overlay: Overlay
     search: BranchSearch
     count: int
-    result_type: ClassVar[type[Any]] = SearchedBranches
     sharded_by: ClassVar[str] = "combined failure"
 
     @property
@@ -59,47 +46,23 @@ class BranchParts(Work[SearchedBranches]):
         """Return the number of shares of the branches."""
         return self.count
 
-    def run(self, unit: int) -> SearchedBranches:
+    def run(self, unit: int) -> list[Branch]:
         """Search one share of the branches."""
-        return SearchedBranches(self.search.search(self.overlay, range(unit, self.search.branches, self.count)))
+        return self.search.search(self.overlay, range(unit, self.search.branches, self.count))
 
-    def undecided(self, unit: int, fault: UnitFault) -> SearchedBranches:
+    def undecided(self, unit: int, fault: UnitFault) -> list[Branch]:
         """Return no branches. The search has a size limit, so the caller can afford to repeat them."""
-        return SearchedBranches([])
+        return []
 
 
 @dataclass(frozen=True, slots=True)
-class PartCut:
-    """A `CutAnswer` in a form that has Arrow columns. `failed` is empty unless a failure disconnects a pair."""
-
-    failed: tuple[int, ...] = ()
-    undecided: Phrase | str | None = None
-    is_too_large: bool = False
-
-    @classmethod
-    def of(cls, answer: CutAnswer) -> PartCut:
-        """Convert an answer."""
-        if isinstance(answer, QueryUndecided):
-            return cls((), answer.reason, answer.is_too_large)
-        return cls(answer.failed if isinstance(answer, Smallest) else ())
-
-    @property
-    def answer(self) -> CutAnswer:
-        """Return the original answer."""
-        if self.undecided is not None:
-            return QueryUndecided(self.undecided, self.is_too_large)
-        return Smallest(self.failed) if self.failed else Tolerated()
-
-
-@dataclass(frozen=True, slots=True)
-class SolveCutParts(Work[PartCut]):
+class SolveCutParts(Work[CutAnswer]):
     """Runs a solver's search by the destinations of the topics. ``pairs[i]`` holds the positions of unit i's pairs."""
 
     engine: PartSolver
     search: CutSearch
     guess: Sequence[int]
     pairs: list[NDArray[np.int64]]
-    result_type: ClassVar[type[Any]] = PartCut
     sharded_by: ClassVar[str] = "destination and combined failure"
 
     @property
@@ -107,27 +70,20 @@ class SolveCutParts(Work[PartCut]):
         """Return the number of blocks of destinations."""
         return len(self.pairs)
 
-    def run(self, unit: int) -> PartCut:
+    def run(self, unit: int) -> CutAnswer:
         """Find the smallest failure that disconnects a pair of one block. No larger one than the guess matters."""
         engine, search = self.engine, self.search
         arguments = search.overlay_of(self.pairs[unit]), search.elements, search.promise, search.at_least
         ask = partial(engine.smallest, *arguments, self.guess, at_most=len(self.guess) or None)
-        return PartCut.of(in_time(engine.name, engine.timeout or QUESTION_SECONDS, ask))
+        return in_time(engine.name, engine.timeout or QUESTION_SECONDS, ask)
 
-    def undecided(self, unit: int, fault: UnitFault) -> PartCut:
+    def undecided(self, unit: int, fault: UnitFault) -> CutAnswer:
         """Return the fault's reason."""
-        return PartCut((), phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason))
+        return QueryUndecided(phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason))
 
 
 @dataclass(frozen=True, slots=True)
-class TopicAnswers:
-    """The answer for each topic of one unit."""
-
-    cuts: list[PartCut]
-
-
-@dataclass(frozen=True, slots=True)
-class TopicCutParts(Work[TopicAnswers]):
+class TopicCutParts(Work[list[CutAnswer]]):
     """Searches each topic alone. The topics are sorted by size, so unit i takes every `count`-th from i."""
 
     engine: FailureEngine
@@ -135,7 +91,6 @@ class TopicCutParts(Work[TopicAnswers]):
     topics: Sequence[NDArray[np.int64]]
     timeout: float
     count: int
-    result_type: ClassVar[type[Any]] = TopicAnswers
     sharded_by: ClassVar[str] = "topic and combined failure"
 
     @property
@@ -143,17 +98,16 @@ class TopicCutParts(Work[TopicAnswers]):
         """Return the number of shares of the topics."""
         return self.count
 
-    def run(self, unit: int) -> TopicAnswers:
+    def run(self, unit: int) -> list[CutAnswer]:
         """Search one share of the topics."""
-        answers = search_each(self.engine, self.search, self.topics[unit :: self.count], self.timeout)
-        return TopicAnswers([*map(PartCut.of, answers)])
+        return search_each(self.engine, self.search, self.topics[unit :: self.count], self.timeout)
 
-    def undecided(self, unit: int, fault: UnitFault) -> TopicAnswers:
+    def undecided(self, unit: int, fault: UnitFault) -> list[CutAnswer]:
         """Return the fault's reason for each topic."""
         reason = phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason)
-        return TopicAnswers([PartCut((), reason)] * len(self.topics[unit :: self.count]))
+        return [QueryUndecided(reason)] * len(self.topics[unit :: self.count])
 
-    def merged(self, parts: Sequence[TopicAnswers]) -> list[CutAnswer]:
+    def merged(self, parts: Sequence[list[CutAnswer]]) -> list[CutAnswer]:
         """Return the answers in the order of the topics."""
-        rounds = zip_longest(*(part.cuts for part in parts))
-        return [cut.answer for cuts in rounds for cut in cuts if cut is not None]
+        rounds = zip_longest(*parts)
+        return [cut for cuts in rounds for cut in cuts if cut is not None]

@@ -19,7 +19,7 @@ R = TypeVar("R")
 #: The classes that hold a whole network, which follows from the text. Naming them avoids importing both analysers.
 _NETWORKS = frozenset(("Topology", "Relay", "Outcomes"))
 #: The arrays of an `Overlay` with brokers² entries. They follow from the text too.
-_ROUTES = frozenset(("base", "base_row"))
+_ROUTES = frozenset(("base", "base_row", "attached"))
 
 
 def private_copy(work: Work[R]) -> Work[R]:

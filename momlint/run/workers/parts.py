@@ -75,18 +75,17 @@ class PartCuts:
 class Times:
     """The `Timings` arrays for a block of pairs, or the reason why they are undecided.
 
-    Latencies are multiples of `Timings.delays.unit`. `large` holds them as text if they exceed int64.
+    Latencies are multiples of `Timings.delays.unit`.
     """
 
     hops: NDArray[np.int32]
-    latency: NDArray[np.int64]
+    latency: NDArray[Any]
     pair: NDArray[np.int64]
     colour: NDArray[np.int32]
     colour_source: NDArray[np.int32]
     colour_dest: NDArray[np.int32]
     colour_hops: NDArray[np.int32]
-    colour_latency: NDArray[np.int64]
-    large: tuple[str, ...] = ()
+    colour_latency: NDArray[Any]
     undecided: Phrase | str | None = None
 
 
@@ -129,7 +128,6 @@ class DecideParts(Work[PartAnswer]):
     dests: Ids
     pairs: list[NDArray[np.int64]]
     colours: list[Ids]
-    result_type: ClassVar[type[Any]] = PartAnswer
     sharded_by: ClassVar[str] = "destination and colour"
 
     @property
@@ -188,7 +186,6 @@ class SurveyParts(Work[PartCuts]):
     timeout: float | None
     elements: Elements
     asked: list[list[int]]
-    result_type: ClassVar[type[Any]] = PartCuts
     sharded_by: ClassVar[str] = "failure"
 
     @property
@@ -242,7 +239,6 @@ class SweepParts(Work[SweepResult]):
     kind: SweepKind
     timeout: float | None
     blocks: list[DestinationBlock]
-    result_type: ClassVar[type[Any]] = SweepResult
     sharded_by: ClassVar[str] = "destination"
 
     @property
@@ -283,7 +279,6 @@ class TimeParts(Work[Times]):
     unknown: NDArray[np.integer]
     bounds: list[int] = field(default_factory=list)
     slowest_only: bool = False
-    result_type: ClassVar[type[Any]] = Times
     sharded_by: ClassVar[str] = "broker pair"
 
     @property
@@ -303,18 +298,15 @@ class TimeParts(Work[Times]):
             unknown=self.unknown,
         )
         result = result.slowest_only(self.overlay) if self.slowest_only else result
-        small = result.latency.dtype != np.object_
-        none = np.zeros(0, np.int64)
         return Times(
             result.hops,
-            latency=result.latency if small else none,
+            latency=result.latency,
             pair=result.pair,
             colour=result.colour,
             colour_source=result.colour_source,
             colour_dest=result.colour_dest,
             colour_hops=result.colour_hops,
-            colour_latency=result.colour_latency if small else none,
-            large=() if small else tuple(map(str, [*result.latency.tolist(), *result.colour_latency.tolist()])),
+            colour_latency=result.colour_latency,
         )
 
     def undecided(self, unit: int, fault: UnitFault) -> Times:
@@ -332,7 +324,6 @@ class TimeParts(Work[Times]):
             colour_dest=none32,
             colour_hops=none32,
             colour_latency=none,
-            large=(),
             undecided=reason,
         )
 
@@ -342,25 +333,17 @@ def whole_timings(work: TimeParts, parts: Sequence[Times]) -> Timings:
     from momlint.analysers.routed.overlay.latency import Delays
 
     overlay = work.overlay
-    base, colours = zip(*(_latencies(part) for part in parts), strict=True)
     return Timings(
         overlay.colours,
         delays=Delays.of(overlay, work.processing),
         source=work.sources.astype(np.int32),
         dest=work.dests.astype(np.int32),
         hops=np.concatenate([part.hops for part in parts]),
-        latency=np.concatenate(base),
+        latency=np.concatenate([part.latency for part in parts]),
         pair=np.concatenate([part.pair + first for part, first in zip(parts, work.bounds, strict=False)]),
         colour=np.concatenate([part.colour for part in parts]),
         colour_source=np.concatenate([part.colour_source for part in parts]),
         colour_dest=np.concatenate([part.colour_dest for part in parts]),
         colour_hops=np.concatenate([part.colour_hops for part in parts]),
-        colour_latency=np.concatenate(colours),
+        colour_latency=np.concatenate([part.colour_latency for part in parts]),
     )
-
-
-def _latencies(part: Times) -> tuple[NDArray[Any], NDArray[Any]]:
-    if not part.large:
-        return part.latency, part.colour_latency
-    latencies = np.array([int(text) for text in part.large], np.object_)
-    return latencies[: len(part.hops)], latencies[len(part.hops) :]

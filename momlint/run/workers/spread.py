@@ -38,9 +38,10 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.bridged.failure_search.screening import Risks, Screening
-    from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
+    from momlint.analysers.bridged.fault_tolerance.failures import Failures
+    from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
     from momlint.analysers.bridged.matching.patterns import Constrained
-    from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
+    from momlint.analysers.bridged.propagation.coverage import CoveragePart, PublicationCoverage
     from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
     from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
@@ -107,7 +108,7 @@ class Parts:
 
     def publications(
         self, coverage: PublicationCoverage, topics: Sequence[Constrained], seconds: float
-    ) -> Sequence[str] | None:
+    ) -> Sequence[CoveragePart] | None:
         """Follow the declared publications of a bridged topology in parallel. A lost block leaves all to the caller."""
         from momlint.run.workers.topics import FollowPublications
 
@@ -119,10 +120,10 @@ class Parts:
             topics[len(topics) * number // count : len(topics) * (number + 1) // count] for number in range(count)
         ]
         results = self._runner.run(FollowPublications(coverage, blocks), [seconds / count] * count)
-        parts = [result.part for result in results if result.part is not None]
+        parts = [part for part in results if part is not None]
         return parts if len(parts) == count else None
 
-    def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ColourResult] | None:
+    def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ScenarioPreview | None] | None:
         """Check the colours of a bridged topology from number `first` in parallel."""
         from momlint.run.workers.topics import CheckColours
 
@@ -142,7 +143,7 @@ class Parts:
         if work.units < 2:
             return None
         answers = [*self._runner.run(work, [seconds / work.units] * work.units)]
-        return [answer.risks or screening.answer(task) for task, answer in zip(work.tasks, answers, strict=True)]
+        return [answer or screening.answer(task) for task, answer in zip(work.tasks, answers, strict=True)]
 
     def trials(self, previews: Previews, seconds: float) -> Sequence[StoreTrialResult] | None:
         """Check the failures that stop stores of a bridged topology in parallel."""
@@ -285,7 +286,7 @@ class Parts:
         if seconds < self._least or search.branches < 2:
             return None
         work = BranchParts(links_only(overlay), search, min(search.branches, self._part_count(seconds)))
-        return [branch for part in self._run(work, seconds) for branch in part.branches]
+        return [branch for part in self._run(work, seconds) for branch in part]
 
     def smallest(self, engine: PartSolver, search: CutSearch, guess: Sequence[int]) -> CutAnswer | None:
         """Run a solver's search for combined failures in parallel, split by the destinations of the topics."""
@@ -300,7 +301,7 @@ class Parts:
         # Each part repeats some of the solver's reasoning about the network, so further parts would only add work.
         pairs = blocks_of_pairs(search.overlay.pair_dest, dests / self._part_count(0))
         search = CutSearch(links_only(search.overlay), search.elements, search.promise, search.at_least)
-        return search.first([part.answer for part in self._run(SolveCutParts(engine, search, guess, pairs), seconds)])
+        return search.first(self._run(SolveCutParts(engine, search, guess, pairs), seconds))
 
     def smallest_by_topic(
         self, engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], timeout: float
@@ -328,7 +329,7 @@ class Parts:
         for part in self._run(
             MeasureParts(overlay, self._bounds(len(query.routes), seconds), topology, query), seconds
         ):
-            measured.add(part.measured())
+            measured.add(part)
         return measured
 
     def longest_paths(self, model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths | None:
@@ -346,7 +347,7 @@ class Parts:
         overlay, topology = _model_inputs(model, overlay)
         found = FoundPaths()
         for part in self._run(PathParts(overlay, self._bounds(len(routes), seconds), topology, query), seconds):
-            found.add(part.found())
+            found.add(part)
         return found
 
     def budgets(

@@ -9,16 +9,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from momlint.analysers.bridged.analyser import SECONDS
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningTask
-from momlint.analysers.bridged.fault_tolerance.failures import ColourResult, Failures
+from momlint.analysers.bridged.fault_tolerance.failures import Failures
+from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge
 from momlint.analysers.bridged.model.ports import TopicFamily
 from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
-from momlint.analysers.bridged.propagation.plain_results import PlainResults
+from momlint.analysers.bridged.propagation.coverage import CoveragePart, PublicationCoverage
 from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
 from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
 from momlint.base.clock import limited
@@ -34,7 +34,7 @@ _UNITS_PER_WORKER = 32
 class Searched:
     """The results of some shards, or why there are none."""
 
-    results: PlainResults | None = None
+    results: list[ShardResult] | None = None
     undecided: str | None = None
     disagreement: str | None = None
 
@@ -47,7 +47,6 @@ class SearchTopics(Work[Searched]):
     blocks: Sequence[Sequence[Shard]]
     #: What the numbers in the shards stand for, for the job's signature.
     families: Sequence[TopicFamily]
-    result_type: ClassVar[type[Any]] = Searched
     sharded_by: ClassVar[str] = "topic"
 
     @property
@@ -65,7 +64,7 @@ class SearchTopics(Work[Searched]):
             return Searched(disagreement=str(error))
         if results is None:
             return Searched(undecided=f"it takes longer than {seconds:g} s")
-        return Searched(PlainResults.of(results))
+        return Searched(results)
 
     def undecided(self, unit: int, fault: UnitFault) -> Searched:
         """Return the fault's reason."""
@@ -73,19 +72,11 @@ class SearchTopics(Work[Searched]):
 
 
 @dataclass(frozen=True, slots=True)
-class Covered:
-    """The result of `PublicationCoverage.part`. None leaves the topics to the caller."""
-
-    part: str | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class FollowPublications(Work[Covered]):
+class FollowPublications(Work[CoveragePart | None]):
     """Follows the declared publications of a bridged topology. Unit i follows the topics in ``blocks[i]``."""
 
     coverage: PublicationCoverage
     blocks: Sequence[Sequence[Constrained]]
-    result_type: ClassVar[type[Any]] = Covered
     sharded_by: ClassVar[str] = "topic"
 
     @property
@@ -93,33 +84,25 @@ class FollowPublications(Work[Covered]):
         """Return the number of blocks."""
         return len(self.blocks)
 
-    def run(self, unit: int) -> Covered:
+    def run(self, unit: int) -> CoveragePart | None:
         """Follow one block."""
         try:
             with collector_paused():
-                return Covered(self.coverage.part(self.blocks[unit]))
+                return self.coverage.part(self.blocks[unit])
         except (TooLarge, ReplayError):
-            return Covered()  # The caller gets the same error, and reports it.
+            return None  # The caller gets the same error, and reports it.
 
-    def undecided(self, unit: int, fault: UnitFault) -> Covered:
+    def undecided(self, unit: int, fault: UnitFault) -> CoveragePart | None:
         """Leave the topics to the caller."""
-        return Covered()
+        return None
 
 
 @dataclass(frozen=True, slots=True)
-class Screened:
-    """The answer to a task of a screening. None leaves it to the caller."""
-
-    risks: Risks | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class ScreenFailures(Work[Screened]):
+class ScreenFailures(Work[Risks | None]):
     """Asks the solver what the tolerated failures of a bridged topology put at risk. Unit i is ``tasks[i]``."""
 
     screening: Screening
     tasks: Sequence[ScreeningTask]
-    result_type: ClassVar[type[Any]] = Screened
     sharded_by: ClassVar[str] = "topic and tolerated failure"
 
     @property
@@ -127,25 +110,24 @@ class ScreenFailures(Work[Screened]):
         """Return the number of tasks."""
         return len(self.tasks)
 
-    def run(self, unit: int) -> Screened:
+    def run(self, unit: int) -> Risks | None:
         """Answer one task."""
         with collector_paused():
-            return Screened(self.screening.answer(self.tasks[unit]))
+            return self.screening.answer(self.tasks[unit])
 
-    def undecided(self, unit: int, fault: UnitFault) -> Screened:
+    def undecided(self, unit: int, fault: UnitFault) -> Risks | None:
         """Leave the task to the caller."""
-        return Screened()
+        return None
 
 
 @dataclass(frozen=True, slots=True)
-class CheckColours(Work[ColourResult]):
+class CheckColours(Work[ScenarioPreview | None]):
     """Checks colours or tolerated failures of a bridged topology. Unit i is ``failures.pending[first + i]``."""
 
     failures: Failures
     first: int
     #: The scenario of each unit, for the job's signature.
     scenarios: Sequence[Scenario]
-    result_type: ClassVar[type[Any]] = ColourResult
     sharded_by: ClassVar[str] = "colour"
 
     @property
@@ -153,14 +135,14 @@ class CheckColours(Work[ColourResult]):
         """Return the number of scenarios."""
         return len(self.scenarios)
 
-    def run(self, unit: int) -> ColourResult:
+    def run(self, unit: int) -> ScenarioPreview | None:
         """Check one scenario."""
         with collector_paused():
-            return ColourResult.of(self.failures.preview(self.first + unit, self.failures.timeout or SECONDS))
+            return self.failures.preview(self.first + unit, self.failures.timeout or SECONDS)
 
-    def undecided(self, unit: int, fault: UnitFault) -> ColourResult:
+    def undecided(self, unit: int, fault: UnitFault) -> ScenarioPreview | None:
         """Leave the scenario to the caller."""
-        return ColourResult()
+        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,7 +150,6 @@ class CheckTrials(Work[StoreTrialResult]):
     """Checks the routes of a bridged topology while stores are stopped. Unit i checks trial i of `previews`."""
 
     previews: Previews
-    result_type: ClassVar[type[Any]] = StoreTrialResult
     sharded_by: ClassVar[str] = "store failure"
 
     @property
@@ -199,5 +180,5 @@ def search_shards(runner: Runner, searcher: Searcher, shards: Sequence[Shard], s
         if result.results is None:
             results += [ShardResult(unfinished=result.undecided) for _ in block]
         else:
-            results += result.results.restored()
+            results += result.results
     return results

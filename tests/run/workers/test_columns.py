@@ -29,7 +29,7 @@ from momlint.findings import (
 from momlint.findings.verdict import Property
 from momlint.lint import FileResult
 from momlint.run.workers import columns
-from momlint.run.workers.parts import PartAnswer, Times
+from momlint.run.workers.parts import PartAnswer
 
 SPAN = Span(Position(3, 1), Position(3, 9))
 FULL = FileResult(
@@ -102,10 +102,6 @@ def test_arrays_come_back_with_their_types() -> None:
     assert answers[0].failing.tolist() == failing.tolist()
     assert answers[0].failing.dtype == np.int64
     assert answers[1].undecided == "gave up"
-    few = np.array([3, -1], np.int32)
-    (times,) = there_and_back(Times, [Times(few, failing, none, few, few, few, few, failing, ("9" * 30,))])
-    assert times.hops.dtype == np.int32
-    assert times.large == ("9" * 30,)
 
 
 def test_the_schema_of_findings() -> None:

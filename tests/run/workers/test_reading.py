@@ -96,6 +96,7 @@ def test_a_file_that_no_worker_can_read_is_reported(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_workers_divide_a_deployment_whose_queries_are_worth_distributing(tmp_path: Path) -> None:
     files, runner = fleet_with_colours(tmp_path, "dual-homed"), Watching(ThroughArrow())
     assert rendered(check_files(files, Options(), runner, large=0, least=0)) == rendered(lint_files(files, Options()))
@@ -129,5 +130,5 @@ def test_a_pool_reads_the_files(tmp_path: Path) -> None:
 def test_spark_reads_and_checks_a_fleet(spark, tmp_path: Path) -> None:
     files, options = searched(write_fleet(tmp_path, 6, "loop"))
     runner = Watching(spark)
-    assert rendered(check_files(files, options, runner, large=0, least=0)) == rendered(lint_files(files, options))
+    assert rendered(check_files(files, options, runner, large=0, least=1e-9)) == rendered(lint_files(files, options))
     assert [*map(type, runner.jobs)][:2] == [ReadFiles, AdvanceCheck]

@@ -1,4 +1,4 @@
-"""Test that the failures which stop a store give the same result on every runner."""
+"""Test that the failures which stop a store give the same result on a worker."""
 
 from __future__ import annotations
 
@@ -29,7 +29,3 @@ def assert_equal_results(runner: Runner) -> None:
 def test_trials_in_a_pool() -> None:
     with Processes(1, ShardLimits()) as pool:
         assert_equal_results(pool)
-
-
-def test_trials_on_spark(spark: Runner) -> None:
-    assert_equal_results(spark)

@@ -55,6 +55,7 @@ class Estates:
     def assert_serial_report(self, code: int, notes: str) -> None:
         assert code == 1, notes
         assert self._take_report() == self._expected
+        assert " alone, because" not in notes
         (summary,) = re.findall(r"Spark ran \d+ shards: (.*)", notes)
         assert {"topic", "colour", "destination and colour"} <= set(re.findall(r"by ([^,]+)", summary))
 

@@ -16,7 +16,6 @@ import pytest
 from bench.bench_estates import estate_text
 from bench.bench_topic_shards import write_ring
 from bench.large_estate import write_estate
-from momlint.analysers.bridged.fault_tolerance.failures import ColourResult
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.scenarios import Scenario
@@ -29,9 +28,10 @@ from momlint.lint.topology_passes import check_variant
 from momlint.readers.inputs.opening import open_bytes
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.divided import AdvanceCheck
+from momlint.run.workers.job_copies import private_copy
 from momlint.run.workers.processes import Processes
 from momlint.run.workers.spread import Parts
-from momlint.run.workers.topics import CheckColours, FollowPublications, ScreenFailures
+from momlint.run.workers.topics import ScreenFailures
 from momlint.run.workers.work import Runner, UnitFault, Work
 from tests.analysers.bridged.estates import random_estate
 from tests.analysers.bridged.requirements.comparison import disagreements
@@ -130,15 +130,11 @@ class Copying:
         self.is_running = False
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
-        copy = (
-            pickle.loads(pickle.dumps(work))
-            if isinstance(work, (CheckColours, FollowPublications, ScreenFailures))
-            else work
-        )
+        copy = private_copy(work)
         self.is_running = True
-        results = [copy.run(unit) for unit in reversed(range(work.units))]
+        results = [pickle.loads(pickle.dumps(copy.run(unit))) for unit in reversed(range(work.units))]
         self.is_running = False
-        self.previews += [result.preview() for result in results if isinstance(result, ColourResult)]
+        self.previews += [result for result in results if isinstance(result, ScenarioPreview)]
         return reversed(results)
 
 
@@ -234,12 +230,13 @@ def test_the_solver_and_its_replays_in_a_pool(tmp_path: Path, has_mistake: bool)
         assert_solver_is_sharded(tmp_path, pool, has_mistake=has_mistake)
 
 
+@pytest.mark.exhaustive
 def test_the_solver_and_its_replays_on_spark(spark: OnSpark, spark_notes: list[str], tmp_path: Path) -> None:
     assert_solver_is_sharded(tmp_path, spark, has_mistake=True)
     assert any(note.endswith("shards by topic and tolerated failure") for note in spark_notes)
 
 
-def test_the_driver_answers_the_task_of_a_lost_worker(tmp_path: Path) -> None:
+def test_the_check_answers_the_task_of_a_lost_worker(tmp_path: Path) -> None:
     class Losing(Copying):
         def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
             if isinstance(work, ScreenFailures):
@@ -251,21 +248,21 @@ def test_the_driver_answers_the_task_of_a_lost_worker(tmp_path: Path) -> None:
     assert checked(file, Losing(), "auto").findings == checked(file, None, "auto").findings != []
 
 
-def test_the_driver_repeats_no_faulty_scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_check_repeats_no_faulty_scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = tmp_path / "topology.yaml"
     # Without standbys, the failure of the first hub of each region loses messages.
     text = estate_text("shops", 0.003).replace("""    alternatives: {"hub-{r}-1": ["hub-{r}-*"]}\n""", "")
     file.write_text(text + "  colours: {a: [hub-ap-3], b: [hub-eu-1, hub-us-3], c: [hub-eu-2, hub-us-1]}\n")
     serial, runner, check = checked(file, None), Copying(), Survival._check
-    on_driver = []
+    outside_shares = []
 
     def recording(survival: Survival, scenario: Scenario, *arguments: Any) -> object:
         if not runner.is_running:
-            on_driver.append(scenario.names)
+            outside_shares.append(scenario.names)
         return check(survival, scenario, *arguments)
 
     monkeypatch.setattr(Survival, "_check", recording)
     assert checked(file, runner).findings == serial.findings
     assert [finding.code for finding in serial.findings].count("MOM502") == 3
-    # The driver times the first colour and the first tolerated failure.
-    assert on_driver == [("hub-ap-3",), ("hub-eu-1",)]
+    # The check times the first colour and the first tolerated failure.
+    assert outside_shares == [("hub-ap-3",), ("hub-eu-1",)]

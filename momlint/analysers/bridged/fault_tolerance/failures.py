@@ -7,12 +7,10 @@ duplicates. Workers may preview the colours and the tolerated failures in parall
 
 from __future__ import annotations
 
-import base64
-import pickle
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence, Set
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from itertools import islice
 from typing import Protocol
@@ -52,26 +50,10 @@ from momlint.model.topology.tolerated import describe_cases
 _MAX_PREVIEWS = 128
 
 
-@dataclass(frozen=True, slots=True)
-class ColourResult:
-    """A `ScenarioPreview` pickled as text, because findings have no column type. None leaves it to the driver."""
-
-    pickled: str | None = None
-
-    @classmethod
-    def of(cls, preview: ScenarioPreview | None) -> ColourResult:
-        """Wrap a preview."""
-        return cls(None if preview is None else base64.b64encode(pickle.dumps(preview)).decode())
-
-    def preview(self) -> ScenarioPreview | None:
-        """Return the preview that `of` has wrapped."""
-        return None if self.pickled is None else pickle.loads(base64.b64decode(self.pickled))
-
-
 class ColourSpread(ScreeningSpread, Protocol):
     """Distributes colours and tolerated failures over workers."""
 
-    def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ColourResult] | None:
+    def colours(self, failures: Failures, first: int, seconds: float) -> Sequence[ScenarioPreview | None] | None:
         """Preview `Failures.pending` from number `first`, in about `seconds`. Return None to check them locally."""
         ...
 
@@ -144,10 +126,10 @@ class Failures:
     def _previews(self, spread: ColourSpread, first: int, seconds: float) -> dict[int, ScenarioPreview | None]:
         """Return the previews of `pending` from number `first`, or none if workers are not worthwhile."""
         results = with_timer_paused(partial(spread.colours, self, first, seconds)) or ()
-        return {number: result.preview() for number, result in enumerate(results, first)}
+        return dict(enumerate(results, first))
 
     def preview(self, number: int, seconds: float) -> ScenarioPreview | None:
-        """Check one of `pending` on a worker within `seconds`. Return None if the driver must check it."""
+        """Check one of `pending` on a worker within `seconds`. Return None if the caller must check it."""
         survival, failovers = self._survival, self._failovers
         # Save what the check changes and restore it afterwards, so that one preview does not affect the next.
         causes, connections, ledger, shared = survival.causes, failovers.reported, survival.ledger, survival.shared
@@ -158,10 +140,10 @@ class Failures:
         try:
             preview = limited(seconds, partial(self._preview, replace(self.pending[number])))
         except (TooLarge, ReplayError):
-            preview = None  # The driver gets the same error, and reports it.
+            preview = None  # The caller gets the same error, and reports it.
         survival.causes, failovers.reported, survival.ledger = causes, connections, ledger
         has_timeout, self._outcomes.limits = self._outcomes.limits.timeouts > limits.timeouts, limits
-        # The queries of a result that the scenarios share count once, so the driver must compute it too.
+        # The queries of a result that the scenarios share count once, so the caller must compute it too.
         return None if has_timeout or survival.undecided or survival.shared != shared else preview
 
     def _preview(self, scenario: Scenario) -> ScenarioPreview:

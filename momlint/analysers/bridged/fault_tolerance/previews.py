@@ -1,7 +1,7 @@
-"""Records what a worker finds in one failure scenario, so that the driver need not check it again.
+"""Records what a worker finds in one failure scenario, so that the caller need not check it again.
 
 A finding is reported only in the first scenario that has its cause. A worker knows only the causes that were reported
-when it started, so the driver drops the findings that an earlier scenario has reported since.
+when it started, so the caller drops the findings that an earlier scenario has reported since.
 """
 
 from __future__ import annotations

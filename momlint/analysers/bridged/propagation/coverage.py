@@ -3,15 +3,13 @@
 An origin is a publishing broker, and a set of origins is an integer with one bit per broker. The senders of a class are
 the origins that forward it or subscribe to it. A `Need` is a subscription or a publication.
 
-The first class cuts off the topics of each publication. Workers can follow those independently, and the driver joins
+The first class cuts off the topics of each publication. Workers can follow those independently, and the caller joins
 their results in order.
 """
 
 from __future__ import annotations
 
-import base64
 import copy
-import pickle
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext
@@ -59,7 +57,7 @@ class _Publication(NamedTuple):
     broker: int
 
 
-class _Part(NamedTuple):
+class CoveragePart(NamedTuple):
     """The results for some topics. A pickled pattern has a new identity, so `served` and `heard` use indices."""
 
     expected: dict[int, int]
@@ -79,7 +77,7 @@ class CoverageSpread(Protocol):
 
     def publications(
         self, coverage: PublicationCoverage, topics: Sequence[Constrained], seconds: float
-    ) -> Sequence[str] | None:
+    ) -> Sequence[CoveragePart] | None:
         """Return `PublicationCoverage.part` for consecutive blocks of `topics`, or None to follow them locally."""
         ...
 
@@ -121,8 +119,8 @@ class PublicationCoverage:
             for topic_class in classes:
                 self._add(topic_class)
             return
-        for text in parts:
-            looped += self._join(pickle.loads(base64.b64decode(text)))
+        for part in parts:
+            looped += self._join(part)
             self._splitter.require_few(len(self.classes), looped)
 
     def __getstate__(self) -> dict[str, object]:
@@ -139,8 +137,8 @@ class PublicationCoverage:
         self.expectations: list[Expectation] = []
         self.has_aliases = False
 
-    def part(self, topics: Sequence[Constrained]) -> str:
-        """Follow some topics, and return the results pickled as text. Raises `TooLarge` or `ReplayError`."""
+    def part(self, topics: Sequence[Constrained]) -> CoveragePart:
+        """Follow some topics, and return the results. Raises `TooLarge` or `ReplayError`."""
         part = copy.copy(self)  # It has its own caches, see `__getstate__`.
         part._clear()
         with nullcontext() if self._cross_check is None else self._cross_check.counting_apart() as queries:
@@ -148,7 +146,7 @@ class PublicationCoverage:
                 part._add(topic_class)
                 topic_class.known = {}
         heard = {number: part.heard.get(entry.pattern, 0) for number, entry in enumerate(self._publications)}
-        result = _Part(
+        return CoveragePart(
             part.expected,
             part.gaps,
             [number for number, need in enumerate(self._relay.wanted) if need in part.served],
@@ -160,9 +158,8 @@ class PublicationCoverage:
             part._splitter.looped,
             queries,
         )
-        return base64.b64encode(pickle.dumps(result)).decode()
 
-    def _join(self, part: _Part) -> int:
+    def _join(self, part: CoveragePart) -> int:
         """Add the results for further topics, and return the number of their classes that only a loop tells apart."""
         for number, origins in part.expected.items():
             self.expected[number] |= origins
