@@ -1,4 +1,4 @@
-"""Lets the loops that read many files report their progress, without a callback in every signature."""
+"""Lets long loops report their progress, without a callback in every signature."""
 
 from __future__ import annotations
 
@@ -11,10 +11,22 @@ _T = TypeVar("_T")
 LISTENERS: list[Callable[[str], None]] = []
 
 
+class ProgressStep(str):
+    """A message that adds detail to the current activity, and does not replace it."""
+
+    __slots__ = ()
+
+
 def announce(activity: str, file: str) -> None:
     """Show what the run does with a file, as in ``evaluating: start.sh``."""
     if LISTENERS:
         LISTENERS[-1](f"{activity}: {file}")
+
+
+def announce_step(activity: str, index: int = 0, total: int | None = None) -> None:
+    """Show a step of the current activity. A 0-based `index` and a `total` give ``routing scenario 3 of 40``."""
+    if LISTENERS:
+        LISTENERS[-1](ProgressStep(activity if total is None else f"{activity} {index + 1:,} of {total:,}"))
 
 
 def counting(activity: str, items: Iterable[_T], file_of: Callable[[_T], str]) -> Iterator[_T]:

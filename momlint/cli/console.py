@@ -14,7 +14,7 @@ from typing import Self, TextIO
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
 from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
-from momlint.base.progress import LISTENERS
+from momlint.base.progress import LISTENERS, ProgressStep
 from momlint.base.read_cache import caching, real_path
 from momlint.cli.estimates import Estimate
 
@@ -187,22 +187,32 @@ class Progress:
 
     Call the object with the current activity. A count such as ``file 3 of 40`` can add an `Estimate`. Use it as a
     context manager, which clears the line on exit. A nested one takes over the line and continues the elapsed time. It
-    prints nothing unless `enabled` is true and standard error is a terminal.
+    prints nothing unless `enabled` is true and standard error is a terminal. An activity that lasts a second also
+    shows its latest `ProgressStep`.
     """
 
     def __init__(self, enabled: bool = True) -> None:
         self._live = enabled and _is_terminal(sys.stderr) and os.environ.get("TERM") != "dumb"
         self._doing = ""
         self._estimate = Estimate()
+        self._doing_since = time.monotonic()
+        self._step = ""
+        self._step_estimate = Estimate()
         self._started: float = next(
             (progress._started for progress in _LINE.active if progress._live), time.monotonic()
         )
 
     def __call__(self, doing: str) -> None:
-        if self._live:
-            with _LINE.lock:
-                self._doing = doing
-                self._estimate.record(doing, time.monotonic())
+        if not self._live:
+            return
+        now = time.monotonic()
+        with _LINE.lock:
+            if isinstance(doing, ProgressStep):
+                self._step = doing
+                self._step_estimate.record(doing, now)
+            else:
+                self._doing, self._doing_since, self._step = doing, now, ""
+                self._estimate.record(doing, now)
 
     def __enter__(self) -> Self:
         with _LINE.hidden():
@@ -234,6 +244,10 @@ class Progress:
         from momlint.findings.masking import mask
 
         now, width = time.monotonic(), _width_of(sys.stderr) - 1
-        times = f" ({int(now - self._started)} s{self._estimate.text(now)})"
-        activity = f"momlint: {printable(mask(self._doing)) or 'working'}".encode("ascii", "replace").decode()
+        doing, estimate = self._doing, self._estimate.text(now)
+        if self._step and now - self._doing_since >= PATIENCE:
+            doing = f"{self._step}; {doing}" if doing else self._step
+            estimate = estimate or self._step_estimate.text(now)
+        times = f" ({int(now - self._started)} s{estimate})"
+        activity = f"momlint: {printable(mask(doing)) or 'working'}".encode("ascii", "replace").decode()
         return (activity[: max(0, width - len(times))] + times)[:width]

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.progress import announce_step
 from momlint.cli import console, main
 from momlint.cli.estimates import Estimate
 from tests.cli.topologies import BLACK_HOLE
@@ -63,6 +64,16 @@ def test_progress_is_shown_for_slow_work_and_cleared(monkeypatch: pytest.MonkeyP
         progress("b\x1b.yaml")
         wait_for(terminal, "momlint: b\\x1b.yaml")
     assert terminal.getvalue().endswith("\r\x1b[K")
+
+
+def test_a_slow_activity_shows_its_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    terminal = a_terminal(monkeypatch)
+    with console.Progress() as progress:
+        progress("a.yaml")
+        announce_step("routing scenario", 2, 4000)
+        wait_for(terminal, "momlint: routing scenario 3 of 4,000; a.yaml (")
+        progress("b.yaml")
+        wait_for(terminal, "momlint: b.yaml (")
 
 
 def test_progress_is_silent_for_quick_work(monkeypatch: pytest.MonkeyPatch) -> None:
