@@ -22,6 +22,7 @@ from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, D
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
+from momlint.base.progress import announce_step
 from momlint.findings import CheckedRequirement, Draft, Place, Proof, Summary
 from momlint.findings.verdict import Credit, Property
 from momlint.model.topology.files import is_address
@@ -64,6 +65,7 @@ def read_tables(loaded: LoadedTopology, services: FleetServices) -> str | None:
 
 def analyse(loaded: LoadedTopology, request: Request) -> Analysis:
     """Build the routing model and return its analysis, without running any query yet."""
+    announce_step("building the routing tables")
     try:
         analysis = limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(loaded, request))
     except TooLarge as refusal:
@@ -151,6 +153,7 @@ class RoutedAnalysis:
     def drafts(self) -> Iterator[Draft]:
         """Yield the findings of the selected built-in rules, custom rules and specification syntax checks."""
         from momlint.analysers.routed.accounting import confirm_budgets, record_findings
+        from momlint.analysers.routed.diagnosis.default_routes import merge_by_route
 
         topology, selects = self.context.topology, self.request.selects
         about_budgets: list[Draft] = []
@@ -166,7 +169,7 @@ class RoutedAnalysis:
             if not drafts:
                 self._silent.add(name.code)
             about_budgets += drafts if name.family == "budget" else ()
-            yield from drafts
+            yield from merge_by_route(self.context, drafts)
         self._run_accounting()
         if topology.unprotected and selects("MOM205"):
             from momlint.analysers.routed.diagnosis.idle_unprotected import idle_entries
@@ -196,6 +199,7 @@ class RoutedAnalysis:
 
     def _run(self, code: str, check: Callable[[CheckContext], Iterable[Draft]]) -> list[Draft]:
         """Return the findings of one rule. Its time limit excludes engine queries, which have their own."""
+        announce_step(f"checking {code}")
         drafts: list[Draft] = []
         try:
             if not limited(
@@ -279,6 +283,7 @@ class RoutedAnalysis:
         silent = {name.code for name in rule_names() if request.selects(name.code)}.difference(found)
         # An undecided query or rule might hide a violation of `tolerate`.
         meets_tolerance = checked and not ask.undecided and context.meets_tolerance(silent)
+        announce_step("confirming the results")
         ask.settle()
         confirm_delivery(context, self._silent)
         requirements = self._checked_requirements()
@@ -348,9 +353,9 @@ class RoutedAnalysis:
     def _add_certificate(self, outcome: Outcome, folder: str, seconds: float) -> None:
         """Add the topology's certificate record to `outcome`, or the reason why it has none."""
         from momlint.analysers.routed.certificate.make import certify
-        from momlint.analysers.routed.overlay.routing import with_routes
 
-        certified = limited(seconds, lambda: certify(self.loaded, with_routes(self.context.declared_overlay), folder))
+        announce_step("writing the certificate")
+        certified = limited(seconds, lambda: certify(self.loaded, self.context.declared_overlay, folder))
         if certified is None:
             file, reason = self.loaded.source.file, _time_limit_reason(self.request)
             outcome.uncertified.append(f"{file}: cannot create the certificate: {reason}; increase `--timeout`")

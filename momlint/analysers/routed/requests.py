@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypeVar
 import numpy as np
 
 from momlint.analysers.interface import EngineChoice
+from momlint.analysers.routed.overlay.entries_used import for_pairs
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, Smallest, Survey
 from momlint.analysers.routed.questions.question import (
@@ -94,6 +95,8 @@ class EngineRequest(ABC, Generic[Answer]):
 
 def decide_routing(engine: Any, overlay: Overlay, question: RoutingQuery) -> Verdict:
     """Run a query on `engine`. A message that takes only shortest working paths arrives if a path exists."""
+    if overlay.routed is None and question.kind != "connected":
+        overlay = for_pairs(overlay, question.sources, question.dests)
     if overlay.routed is None or question.kind == "connected":
         verdict: Verdict = engine.decide(overlay, question)
         return verdict

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.access import read_regular, reason
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
 from momlint.base.phrasing import counted
@@ -100,7 +101,8 @@ def plan(arguments: PlanningArguments) -> int:
     if view is not None:
         from momlint.analysers.routed.recovery.show import show as tables
 
-        write("".join(tables(view, topology, planned.plan, planned.table, chosen)))
+        exact = planned.table if output is None else planned.plan.table()
+        write("".join(tables(view, topology, planned.plan, exact, chosen)))
     return exits.OK
 
 
@@ -118,7 +120,10 @@ def _make_plan(arguments: PlanningArguments, topology: Topology) -> _Planned:
         progress(f"planning routes for {counted(len(topology.brokers), 'broker')}")
         planned = make_plan(topology, named=_uses_names(arguments, topology))
         progress(f"condensing the tables of {counted(len(planned.colours), 'scenario')}")
-        return _Planned(planned, planned.table())
+        # A pattern could be the name of a broker.
+        has_patterns = arguments.sets == "auto" and not any("*" in broker.id for broker in topology.brokers)
+        is_written = arguments.show is None or arguments.output is not None
+        return _Planned(planned, planned.short_table() if has_patterns and is_written else planned.table())
 
 
 def _uses_names(arguments: PlanningArguments, topology: Topology) -> bool:
@@ -323,7 +328,7 @@ def _to_plan(loaded: LoadedTopology) -> Topology:
 def _reference(path: str, loaded: LoadedTopology, output: str) -> str:
     """Return the path of `output` relative to the topology file."""
     folder = os.path.dirname(loaded.source.file) if path != discover.STDIN else ""
-    return os.path.relpath(output, folder or ".").replace(os.sep, "/")
+    return relative_path(output, folder or ".").replace(os.sep, "/")
 
 
 def _plan_in_parallel(

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import reprlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -24,6 +24,7 @@ from momlint.analysers.routed.certificate.form import (
 )
 from momlint.analysers.routed.certificate.given import NO_HOP, CheckerInput, Ints, States
 from momlint.analysers.routed.certificate.verify import verify
+from momlint.base.progress import announce_step
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
@@ -43,7 +44,7 @@ def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:
     # A legacy record covers fewer states, but each of them must pass the same checks.
     states = States.of(topology, colours_only=is_legacy(data))
     record = read_record(data, len(topology.brokers), len(states.failed))
-    checker_input = CheckerInput.of(topology, states, record.unit)
+    checker_input = CheckerInput.of(topology, states, record.unit, only_required=record.only_required)
     all_states = np.arange(len(states.failed))
     is_intact = np.array([not any(failed) for failed in states.failed])
     intact, failing = all_states[is_intact], all_states[~is_intact]
@@ -70,9 +71,9 @@ def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:
             # Without failures the distances must equal the base, because computed next hops come from the base.
             distances = _restricted_to(record.distances, np.intersect1d(distance_states, failing), "distances")
             cut[distance_states], computed = verify(
-                checker_input, distances, None, np.ones_like(levels), distance_states
+                checker_input, distances, None, np.ones_like(levels), _announced(distance_states)
             )
-            if is_shortest_path:
+            if is_shortest_path and path_states.size:
                 hops = checker_input.rows_beside(hops, computed)
     # Verify the path costs along the next hops.
     if path_states.size:
@@ -80,7 +81,7 @@ def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:
         if record.levels is None:
             raise InvalidCertificate("the record has no `levels`")
         levels = record.levels
-        cut[path_states], _ = verify(checker_input, walks, hops, levels, path_states)
+        cut[path_states], _ = verify(checker_input, walks, hops, levels, _announced(path_states))
     shown = ProvedCounts(
         brokers=checker_input.n,
         colours=states.colours,
@@ -96,6 +97,13 @@ def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:
     )
     _check_counts(data, shown)
     return shown
+
+
+def _announced(states: Ints) -> Iterator[int]:
+    """Yield the states, and show the progress."""
+    for index, state in enumerate(states.tolist()):
+        announce_step("verifying scenario", index, states.size)
+        yield state
 
 
 def _check_counts(data: Mapping[str, Any], shown: ProvedCounts) -> None:

@@ -47,7 +47,9 @@ _BRIDGED_HEAD = '{"momlint-certificate": 2}'
 _DELIVERY_HEAD = '{"momlint-certificate": 3}'
 #: Format 4 adds ``domains``.
 _DOMAINS_HEAD = '{"momlint-certificate": 4}'
-_HEADS = (_HEAD, _BRIDGED_HEAD, _DELIVERY_HEAD, _DOMAINS_HEAD)
+#: Format 5 adds ``leaves`` as the first field of a routed record. See `Record`.
+_LEAVES_HEAD = '{"momlint-certificate": 5}'
+_HEADS = (_HEAD, _BRIDGED_HEAD, _DELIVERY_HEAD, _DOMAINS_HEAD, _LEAVES_HEAD)
 #: The maximum bytes in one number. This fits the sum of a thousand link costs of any allowed size.
 _LONGEST = 256
 _INT64_BYTES = 9
@@ -81,6 +83,9 @@ class Record:
     `distances` holds shortest-path costs for computed next hops. `walks` holds path costs along next hops that are
     static or do not react to failures. `levels` (int64[N]) gives the claim for each destination: 0 means that messages
     arrive, 1 that paths are also shortest, and 2 that ties also go to the smallest next hop.
+
+    With `only_required` (``"leaves": "required"``), the record claims nothing about the paths from a non-transit broker
+    that no topic requires. No other path leads through that broker, so no other claim depends on them.
     """
 
     unit: Fraction
@@ -88,6 +93,7 @@ class Record:
     distances: ClaimedCosts | None
     walks: ClaimedCosts | None
     levels: NDArray[np.int64] | None
+    only_required: bool = False
 
 
 class ProvedCounts(NamedTuple):
@@ -255,12 +261,15 @@ def read_record(data: Mapping[str, Any], n: int, states: int) -> Record:
     grades = None if levels is None else unpack(levels, n)
     if grades is not None and (grades > MAX_LEVEL).any():
         raise InvalidCertificate("a record has invalid `levels`")
+    if data.get("leaves", "required") != "required":
+        raise InvalidCertificate("a record has invalid `leaves`")
     return Record(
         cost_unit,
         claims,
         read_potentials(data.get("distances"), n, states),
         read_potentials(data.get("walks"), n, states),
         grades,
+        only_required="leaves" in data,
     )
 
 
@@ -276,7 +285,9 @@ def write(records: Iterable[str]) -> str:
     """Return the ASCII text of a certificate that contains these records, in the oldest format that can."""
     records = [*records]
     bridged = [json.loads(record) for record in records if record.startswith('{"discipline":"bridged"')]
-    if any("domains" in record for record in bridged):
+    if any(record.startswith('{"leaves":') for record in records):
+        head = _LEAVES_HEAD
+    elif any("domains" in record for record in bridged):
         head = _DOMAINS_HEAD
     elif any("deliveries" in record for record in bridged):
         head = _DELIVERY_HEAD

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from fractions import Fraction
+from functools import cached_property
 from itertools import chain, combinations, product
 from math import comb, prod
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
@@ -126,12 +127,28 @@ def _merge_failures(failures: Iterable[Failed]) -> Failed:
     return tuple(sorted(links)), tuple(sorted(brokers))
 
 
+class _ArcIndex:
+    """Finds the `chosen` arcs by their `key`, which is below `size`."""
+
+    def __init__(self, chosen: Bools, key: Ints, size: int) -> None:
+        self._arcs = np.flatnonzero(chosen)[np.argsort(key[chosen], kind="stable")]
+        self._first = np.cumsum(np.bincount(key[chosen] + 1, minlength=size + 1))
+
+    def select(self, keys: Ints) -> tuple[Ints, Ints]:
+        """Return the arcs that have some keys, as (position in `keys`, arc) arrays."""
+        end = self._first[keys + 1]
+        lengths = end - self._first[keys]
+        owner = np.repeat(np.arange(keys.size), lengths)
+        return owner, self._arcs[np.arange(owner.size) + (end - np.cumsum(lengths))[owner]]
+
+
 @dataclass(frozen=True)
 class CheckerInput:
     """A topology's directed links (A of them) and failure states, as arrays for the certificate checker.
 
     `tail`, `head` and `link` are int64[A], sorted by tail. `cost` holds A integers, in cost units. `stub` (bool[N])
     marks the brokers that do not forward messages. `needed` (bool[N * N]) marks the required pairs, by cell.
+    `covered` (bool[N * N]) marks the cells to check. They include those pairs and every cell that a message can pass.
     """
 
     topology: Topology
@@ -143,9 +160,10 @@ class CheckerInput:
     stub: Bools
     states: States
     needed: Bools
+    covered: Bools
 
     @classmethod
-    def of(cls, topology: Topology, states: States, unit: Fraction) -> CheckerInput:
+    def of(cls, topology: Topology, states: States, unit: Fraction, *, only_required: bool = False) -> CheckerInput:
         """Build the arrays of a topology. Self-links are skipped, and each cost is the exact decimal in the file.
 
         Raise `InvalidCertificate` if `unit` does not divide every cost, or if part of the topology could not be read.
@@ -163,13 +181,50 @@ class CheckerInput:
         np.fill_diagonal(needed, False)
         stub = np.array([not broker.transit for broker in topology.brokers], bool)
         integer_costs = [cost.numerator for *_, cost in arcs]
-        return cls(topology, n, tail, head, link, integer_costs, stub, states, needed.reshape(-1))
+        covered = needed | ~stub if only_required else np.ones((n, n), bool)
+        np.fill_diagonal(covered, True)
+        return cls(topology, n, tail, head, link, integer_costs, stub, states, needed.reshape(-1), covered.reshape(-1))
 
     def down(self, state: int) -> tuple[Bools, Bools]:
         """Return the failed brokers (bool[N]) and the unusable directed links (bool[A]) of a state."""
         links, brokers = self.states.failed[state]
-        failed_brokers = np.isin(np.arange(self.n), brokers)
-        return failed_brokers, np.isin(self.link, links) | failed_brokers[self.tail] | failed_brokers[self.head]
+        failed_brokers, failed_links = np.zeros(self.n, bool), np.zeros(len(self.topology.links), bool)
+        failed_brokers[list(brokers)] = True
+        failed_links[list(links)] = True
+        return failed_brokers, failed_links[self.link] | failed_brokers[self.tail] | failed_brokers[self.head]
+
+    # A cell may use the arcs from its broker to a transit broker or to its destination. The next three methods read
+    # this rule from the cell, from the arc and from the arc's head.
+
+    def arcs_of(self, cells: Ints) -> tuple[Ints, Ints]:
+        """Return the arcs that some cells may use, as (position in `cells`, arc) arrays."""
+        owner, arc = self._onward_by_tail.select(cells % self.n)
+        last_owner, last_arc = self._last_by_cell.select(cells)
+        return np.concatenate((owner, last_owner)), np.concatenate((arc, last_arc))
+
+    def cells_using(self, arcs: Bools) -> Ints:
+        """Return the cells that may use one of the marked arcs."""
+        tail, head = self.tail[arcs], self.head[arcs]
+        is_last = self.stub[head]
+        onward = np.arange(self.n)[:, None] * self.n + tail[~is_last]
+        return np.append(onward, head[is_last] * self.n + tail[is_last])
+
+    def cells_before(self, cells: Ints) -> Ints:
+        """Return the cells that may forward to one of `cells`, none of which is a destination's own."""
+        owner, arc = self._onward_by_head.select(cells % self.n)
+        return (cells - cells % self.n)[owner] + self.tail[arc]
+
+    @cached_property
+    def _onward_by_tail(self) -> _ArcIndex:
+        return _ArcIndex(~self.stub[self.head], self.tail, self.n)
+
+    @cached_property
+    def _onward_by_head(self) -> _ArcIndex:
+        return _ArcIndex(~self.stub[self.head], self.head, self.n)
+
+    @cached_property
+    def _last_by_cell(self) -> _ArcIndex:
+        return _ArcIndex(self.stub[self.head], self.head * self.n + self.tail, self.n**2)
 
     def refuse(self, state: int, cell: int, grade: int, value: int) -> NoReturn:
         """Raise `InvalidCertificate`, explaining why the path cost claimed for one broker and destination is wrong."""
@@ -240,14 +295,14 @@ class CheckerInput:
         return NextHops(base, key[order], np.concatenate(hops)[order])
 
     def recovery_hops(self, rows: RecoveryTable) -> NextHops:
-        """Return the next hops in the recovery tables. Raise `InvalidCertificate` if two entries overlap.
+        """Return the next hops in the recovery tables. Raise `InvalidCertificate` if covered entries overlap.
 
         A cell's base is the entry that applies in most colours (`RecoveryTable.inverted`), if it has one. The colours
         that this entry excludes, and the colours that other entries list, are stored as differences.
         """
         size = self.n**2
         cell = rows.to.astype(np.int64) * self.n + rows.broker
-        useful = rows.to != rows.broker
+        useful = (rows.to != rows.broker) & self.covered[cell]
         row_of = np.repeat(np.arange(rows.rows), np.diff(rows.start))
         key = rows.listed * np.int64(size) + cell[row_of]
         # A wide route applies in all colours except those that it lists.

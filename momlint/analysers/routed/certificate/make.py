@@ -8,7 +8,7 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -28,20 +28,30 @@ from momlint.analysers.routed.certificate.form import (
     write_potentials,
 )
 from momlint.analysers.routed.certificate.given import States
-from momlint.analysers.routed.overlay.arcs import components, is_two_way, reach
-from momlint.analysers.routed.overlay.build import build
-from momlint.analysers.routed.overlay.form import NO_ROW, Overlay
-from momlint.analysers.routed.overlay.healing import Healed, heal
+from momlint.analysers.routed.overlay.build import build, failure_masks
+from momlint.analysers.routed.overlay.columns import LinkData, blocks
+from momlint.analysers.routed.overlay.disconnections import disconnected_cells
+from momlint.analysers.routed.overlay.entries_used import only_entries, used_entries
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.healing import heal_in_batches
 from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
 from momlint.analysers.routed.overlay.potentials import Potentials as WalkCosts
+from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.overlay.sizes import TooLarge, limit_entries
+from momlint.base.progress import announce_step
 
 if TYPE_CHECKING:
     from momlint.model.topology import LoadedTopology
     from momlint.model.topology.resolved import Topology
 
-#: The number of colours whose connected components are computed in one batch.
+#: The number of colours whose routes are compared in one batch.
 _COLOURS = 256
+#: A record omits the unrequired paths from non-transit brokers if there are this many. Fewer keep an older format.
+MANY_PATHS = 10_000
+
+#: The sorted keys of some routing entries, and a cost or a next hop for each.
+_Entries = tuple[NDArray[np.int64], NDArray[Any]]
 
 
 class RoutedCertificate(NamedTuple):
@@ -63,8 +73,10 @@ def certify(loaded: LoadedTopology, overlay: Overlay, folder: str) -> RoutedCert
     try:
         sources = [[seen_from(folder, file), digest(file)] for file in files]
         record = {"file": sources[0][0], "document": loaded.index, "sources": sources, **claims(topology, overlay)}
+        if "leaves" in record:
+            record = {"leaves": record["leaves"], **record}
         check_record(topology, record)
-    except InvalidCertificate as error:
+    except (InvalidCertificate, TooLarge) as error:
         return RoutedCertificate(None, f"{files[0]}: `{topology.name}` cannot be certified: {error}")
     return RoutedCertificate(dump(record))
 
@@ -72,15 +84,26 @@ def certify(loaded: LoadedTopology, overlay: Overlay, folder: str) -> RoutedCert
 def claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
     """Return the claims and path costs for a topology's certificate (see `momlint.analysers.routed.certificate.form`).
 
-    `overlay` covers the declared colours. A larger overlay is built if the record covers more states.
+    `overlay` covers the declared colours. Another is built if the record needs next hops that it lacks.
     """
+    limit_entries(overlay.n, overlay.n)
     states = States.of(topology)
-    if overlay.colours < len(states.failed):
-        overlay, _ = build(topology, beyond=states.failed[overlay.colours :])
+    has_static_routes = any(set(row.destinations) - {row.location} for row in topology.table_rows)
+    is_computed = topology.recovery_rows is None and topology.protocol == "shortest-path" and not has_static_routes
+    needs_hops = not (is_computed and topology.heals)
+    if not needs_hops:
+        failed_link, failed_broker = failure_masks(states.failed, overlay.links, overlay.n)
+        overlay = replace(overlay.without_routes(), failed_link=failed_link, failed_broker=failed_broker)
+    elif overlay.colours < len(states.failed):
+        overlay, _ = build(topology, beyond=states.failed[overlay.colours :], routed=())
     solved = solve(overlay.n, overlay.arc_tail, overlay.arc_head, overlay.arc_cost, overlay.transit)
     intact = ~(overlay.failed_link.any(axis=1) | overlay.failed_broker.any(axis=1))
-    healed = heal(solved, overlay.arc_link, overlay.failed_link, overlay.failed_broker)
-    best = _distances(overlay, solved, healed)
+    covered = _covered_cells(overlay)
+    # No failure changes an entry that has no next hop.
+    solved = replace(solved, next=np.where(covered, solved.next, NO_HOP))
+    if needs_hops:
+        overlay = only_entries(with_routes(overlay, *np.nonzero(covered)), covered)
+    best, healed = _distances(overlay, solved, with_hops=needs_hops)
     # Choose the costs that the record needs. `claims.check_record` lists the cases.
     distances, walks = None, None
     everywhere = True
@@ -88,7 +111,7 @@ def claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
         walks = _path_costs(overlay)
     elif topology.protocol == "shortest-path":
         distances = best if topology.heals else _without_changes(best)
-        if (overlay.base_row != NO_ROW).any() or not (topology.heals or intact.all()):
+        if has_static_routes or not (topology.heals or intact.all()):
             walks = _path_costs(overlay)
     elif topology.heals:
         everywhere = bool(intact.all())
@@ -100,6 +123,7 @@ def claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
     cut = _cut_pairs(overlay)
     declared = np.arange(overlay.colours) < states.colours
     return {
+        **({} if covered.all() else {"leaves": "required"}),
         "unit": str(solved.costs.unit),
         "claims": {
             "brokers": overlay.n,
@@ -118,18 +142,45 @@ def claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
     }
 
 
-def _distances(overlay: Overlay, solved: ShortestPaths, healed: Healed) -> ClaimedCosts:
-    """Return the shortest distances in every colour."""
+def _covered_cells(overlay: Overlay) -> NDArray[np.bool_]:
+    """Return a mask (bool[dest, loc]) of the paths that the record covers."""
+    covered = used_entries(overlay, overlay.pair_source, overlay.pair_dest)
+    return covered if np.count_nonzero(~covered) >= MANY_PATHS else np.ones_like(covered)
+
+
+def _distances(overlay: Overlay, solved: ShortestPaths, *, with_hops: bool) -> tuple[ClaimedCosts, _Entries]:
+    """Return the shortest distances in every colour, and the next hops that change if `with_hops` is true."""
     infinite = solved.costs.infinite
     base = np.where(solved.whole >= infinite, CUT, solved.whole).reshape(-1)
-    return _condensed(overlay, base, healed.key, np.where(healed.whole >= infinite, CUT, healed.whole))
+    base[~_covered_cells(overlay).reshape(-1)] = NONE
+    costs: list[_Entries] = []
+    hops: list[_Entries] = []
+    for healed in heal_in_batches(solved, overlay.arc_link, overlay.failed_link, overlay.failed_broker):
+        costs.append(_changes(overlay, base, healed.key, np.where(healed.whole >= infinite, CUT, healed.whole)))
+        if with_hops:
+            hops.append((healed.key[healed.changed], healed.next[healed.changed]))
+    return _condensed(overlay, base, *_joined(costs)), _joined(hops)
+
+
+def _joined(parts: Sequence[_Entries]) -> _Entries:
+    if not parts:
+        return np.zeros(0, np.int64), np.zeros(0, np.int64)
+    return np.concatenate([key for key, _ in parts]), np.concatenate([value for _, value in parts])
 
 
 def _path_costs(overlay: Overlay) -> ClaimedCosts:
     """Return the path costs along the next hops in every colour."""
-    walk_costs = WalkCosts.of(overlay)
-    infinite = walk_costs.costs.infinite
-    base = np.where(walk_costs.base >= infinite, NONE, walk_costs.base).reshape(-1)
+    network = LinkData(overlay)
+    infinite = network.costs.infinite
+    base = np.zeros(overlay.keys.cells, network.costs.whole.dtype)
+    changes = []
+    for block in blocks(overlay):
+        announce_step("measuring the paths to broker", block.first, overlay.n)
+        costs = WalkCosts.of(overlay, block, network)
+        base.reshape(overlay.n, overlay.n)[block.first : block.last] = np.where(
+            costs.base >= infinite, NONE, costs.base
+        )
+        changes.append(_changes(overlay, base, costs.key, np.where(costs.value >= infinite, NONE, costs.value)))
     intact = replace(
         overlay,
         failed_link=np.zeros_like(overlay.failed_link[:1]),
@@ -137,13 +188,12 @@ def _path_costs(overlay: Overlay) -> ClaimedCosts:
     )
     for _, cells in _cut_cells(intact):
         base[cells] = CUT
-    cut = [np.zeros(0, np.int64)]
-    cut += [colour * overlay.n**2 + cells for colour, cells in _cut_cells(overlay)]
+    cut = [
+        _changes(overlay, base, overlay.keys.in_colour(colour, cells), np.full(cells.size, CUT))
+        for colour, cells in _cut_cells(overlay)
+    ]
     # If a key occurs twice, the first entry wins.
-    keys = np.concatenate((*cut, walk_costs.key))
-    values = np.concatenate(
-        (np.full(keys.size - walk_costs.key.size, CUT), np.where(walk_costs.value >= infinite, NONE, walk_costs.value))
-    )
+    keys, values = _joined([*cut, *changes])
     key, first = np.unique(keys, return_index=True)
     return _condensed(overlay, base, key, values[first])
 
@@ -163,34 +213,31 @@ def _without_changes(potentials: ClaimedCosts) -> ClaimedCosts:
     return ClaimedCosts(potentials.base, np.zeros_like(potentials.bounds), potentials.cells[:0], potentials.values[:0])
 
 
-def _condensed(overlay: Overlay, base: NDArray[Any], key: NDArray[np.int64], value: NDArray[Any]) -> ClaimedCosts:
-    """Store path costs compactly, omitting those that a failure leaves unchanged and those of failed brokers."""
+def _changes(overlay: Overlay, base: NDArray[Any], key: NDArray[np.int64], value: NDArray[Any]) -> _Entries:
+    """Omit the path costs that a failure leaves unchanged, and those of failed brokers."""
     colour, cell = overlay.keys.colour_and_cell(key)
     dest, loc = overlay.keys.split_cell(cell)
     end_failed = overlay.failed_broker[colour, dest] | overlay.failed_broker[colour, loc]
     kept = np.flatnonzero(~end_failed & (dest != loc) & np.asarray(value != base[cell], bool))
-    bounds = np.searchsorted(key[kept], overlay.keys.in_colour(np.arange(overlay.colours + 1), 0))
-    return ClaimedCosts(base, bounds, cell[kept], value[kept])
+    return key[kept], value[kept]
+
+
+def _condensed(overlay: Overlay, base: NDArray[Any], key: NDArray[np.int64], value: NDArray[Any]) -> ClaimedCosts:
+    """Divide the sorted `_changes` by colour."""
+    bounds = np.searchsorted(key, overlay.keys.in_colour(np.arange(overlay.colours + 1), 0))
+    return ClaimedCosts(base, bounds, overlay.keys.cell_of(key), value)
 
 
 def _cut_cells(overlay: Overlay) -> Iterator[tuple[int, NDArray[np.int64]]]:
     """Yield each colour that disconnects brokers, with the (destination, broker) indices that have no path.
 
-    Failed brokers are omitted.
+    Failed brokers are omitted, and so are the paths that the record does not cover.
     """
-    two_way = is_two_way(overlay)
-    for first in range(0, overlay.colours, _COLOURS):
-        colours = np.arange(first, min(first + _COLOURS, overlay.colours))
-        labels = components(overlay, colours) if two_way else np.zeros((0, 0), np.int32)
-        for place, colour in enumerate(colours.tolist()):
-            alive = ~overlay.failed_broker[colour]
-            if two_way:
-                if np.unique(labels[place][alive]).size < 2:
-                    continue  # most colours leave the network connected
-                apart = labels[place][:, None] != labels[place]
-            else:
-                apart = ~reach(overlay, colour)
-            yield colour, np.flatnonzero(apart & alive & alive[:, None])
+    covered = _covered_cells(overlay)
+    for colour, cells in disconnected_cells(overlay, np.arange(overlay.colours)):
+        dest, loc = overlay.keys.split_cell(cells)
+        failed = overlay.failed_broker[colour]
+        yield colour, cells[covered[dest, loc] & ~(failed[dest] | failed[loc])]
 
 
 def _cut_pairs(overlay: Overlay) -> NDArray[np.int64]:
@@ -208,7 +255,7 @@ def _levels(
     walks: ClaimedCosts,
     best: ClaimedCosts,
     solved: ShortestPaths,
-    healed: Healed,
+    healed: _Entries,
     *,
     everywhere: bool,
 ) -> NDArray[np.int64]:
@@ -223,30 +270,39 @@ def _levels(
     hop, best_hop = overlay.base.reshape(-1), solved.next.reshape(-1)
     reached = best.base > 0
     smallest = ~((hop != best_hop) & reached).reshape(n, n).any(axis=1)
-    if everywhere:
-        shortest[keys.dest_of(_differing(_by_key(walks, keys), _by_key(best, keys), NONE - 1))] = False
+    compared = overlay.colours if everywhere else 0
+    for first in range(0, compared, _COLOURS):
+        last = min(first + _COLOURS, compared)
+        distances = _by_key(best, keys, first, last)
+        shortest[keys.dest_of(_differing(_by_key(walks, keys, first, last), distances, NONE - 1))] = False
         # An entry for an unreachable destination does not affect the level.
-        actual = overlay.delta_key, overlay.delta_next
-        expected = healed.key[healed.changed], healed.next[healed.changed]
+        actual = _in_colours((overlay.delta_key, overlay.delta_next), keys, first, last)
+        expected = _in_colours(healed, keys, first, last)
         key = _differing(actual, expected, NONE - 1)
         colour, cell = keys.colour_and_cell(key)
         actual_hop, expected_hop = _look_up(actual, key, hop[cell]), _look_up(expected, key, best_hop[cell])
-        value = _look_up(_by_key(best, keys), key, best.base[cell])
+        value = _look_up(distances, key, best.base[cell])
         dest, loc = keys.split_cell(cell)
         alive = ~(overlay.failed_broker[colour, dest] | overlay.failed_broker[colour, loc])
         smallest[dest[alive & np.asarray(value > 0, bool) & (actual_hop != expected_hop)]] = False
     return np.where(shortest, np.where(smallest, MAX_LEVEL, 1), 0)
 
 
-def _by_key(potentials: ClaimedCosts, keys: Keys) -> tuple[NDArray[np.int64], NDArray[Any]]:
-    """Return the costs that differ from the base as a table: (sorted keys, costs)."""
-    colour = np.repeat(np.arange(potentials.bounds.size - 1), np.diff(potentials.bounds))
-    return keys.in_colour(colour, potentials.cells), potentials.values
+def _by_key(potentials: ClaimedCosts, keys: Keys, first: int, last: int) -> _Entries:
+    """Return the costs that differ from the base in a half-open range of colours."""
+    bounds = potentials.bounds[first : last + 1]
+    colour, part = np.repeat(np.arange(first, last), np.diff(bounds)), slice(bounds[0], bounds[-1])
+    return keys.in_colour(colour, potentials.cells[part]), potentials.values[part]
 
 
-def _differing(
-    first: tuple[NDArray[np.int64], NDArray[Any]], second: tuple[NDArray[np.int64], NDArray[Any]], absent: int
-) -> NDArray[np.int64]:
+def _in_colours(entries: _Entries, keys: Keys, first: int, last: int) -> _Entries:
+    """Return the entries in a half-open range of colours."""
+    key, value = entries
+    part = slice(*np.searchsorted(key, keys.in_colour(np.array((first, last)), 0)))
+    return key[part], value[part]
+
+
+def _differing(first: _Entries, second: _Entries, absent: int) -> NDArray[np.int64]:
     """Return the routing entries that differ between two tables or occur in only one, as packed integers."""
     both: NDArray[np.int64] = np.sort(np.concatenate((first[0], second[0])))
     key = both[np.diff(both, prepend=-1) > 0]
@@ -254,9 +310,7 @@ def _differing(
     return key[differs]
 
 
-def _look_up(
-    pairs: tuple[NDArray[np.int64], NDArray[Any]], key: NDArray[np.int64], default: NDArray[Any] | int
-) -> NDArray[Any]:
+def _look_up(pairs: _Entries, key: NDArray[np.int64], default: NDArray[Any] | int) -> NDArray[Any]:
     """Look up routing entries in a sorted table, and return `default` for the missing ones."""
     if not pairs[0].size:
         return np.broadcast_to(np.asarray(default), key.shape)

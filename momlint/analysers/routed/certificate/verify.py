@@ -20,6 +20,7 @@ check. Time grows with the differences between states. Memory grows with brokers
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 import numpy as np
@@ -33,7 +34,7 @@ _BLOCK = 1 << 17
 
 
 def verify(
-    given: CheckerInput, claim: ClaimedCosts, hops: NextHops | None, levels: Ints, states: Ints
+    given: CheckerInput, claim: ClaimedCosts, hops: NextHops | None, levels: Ints, states: Iterable[int]
 ) -> tuple[Ints, NextHops]:
     """Check the claimed path costs in the given failure states (ascending). Raise `InvalidCertificate` if one is wrong.
 
@@ -41,26 +42,26 @@ def verify(
     each destination (see `Record`).
 
     Return the number of disconnected required pairs in each state (int64, ignoring pairs with a failed end), and the
-    smallest next hops on shortest paths. These next hops are verified only for the given states.
+    smallest next hops on shortest paths. These next hops are verified only for the given states and covered cells.
     """
-    n, cells = given.n, np.arange(given.n**2)
+    n, cells = given.n, np.flatnonzero(given.covered)
     if (claim.base[:: n + 1] != 0).any() or (claim.cells % (n + 1) == 0).any():
         raise InvalidCertificate("the path cost from a destination to itself is not 0")
+    if (claim.base[~given.covered] != NONE).any() or not given.covered[claim.cells].all():
+        raise InvalidCertificate("the record has a path cost for a broker pair that it does not cover")
     # This exceeds every claimed cost plus one arc, and so represents infinity.
     never = 1 + int(max(claim.base.max(), claim.values.max(initial=0))) + max(given.cost, default=0)
     dtype: Any = np.int64 if never < 2**62 else np.object_
-    base, values = claim.base.astype(dtype), claim.values.astype(dtype)
+    base, values = claim.base.astype(dtype, copy=False), claim.values.astype(dtype, copy=False)
     base_hops = None if hops is None else hops.base.copy()
     checker = _CellChecker(given, base.copy(), base_hops, np.array(given.cost, dtype), never)
-    # The arcs into broker v are ``back[into[v] : into[v + 1]]``.
-    back = np.argsort(given.head, kind="stable")
-    into = np.searchsorted(given.head[back], np.arange(n + 1))
     # Check every cell once without failures. Cells that prove too little there are rechecked in every state.
-    grade, nearest = checker(cells, np.zeros(given.tail.size, bool))
-    always_checked = cells[(grade < np.repeat(levels, n)) | (given.needed & (base == CUT))]
-    cut = np.zeros(states.size, np.int64)
+    nearest = np.full(n * n, NO_HOP)
+    grade, nearest[cells] = checker(cells, np.zeros(given.tail.size, bool))
+    always_checked = cells[(grade < levels[cells // n]) | (given.needed & (base == CUT))[cells]]
+    cut = []
     keys, changed_hops = [cells[:0]], [nearest[:0]]
-    for position, state in enumerate(states.tolist()):
+    for state in states:
         # Apply the state's path costs and next hops to the checker.
         part = slice(*claim.bounds[state : state + 2])
         changed = rerouted = claim.cells[part]
@@ -71,10 +72,9 @@ def verify(
             checker.hop[rerouted] = hops.next[state_hops]
         # Recheck the cells that changed, the cells that lead to them and the cells that lost an arc.
         failed_brokers, dead = given.down(state)
-        owner, arc = _segment_indices(into, changed % n)
-        upstream = (changed - changed % n)[owner] + given.tail[back[arc]]
-        lost_arc = (cells[::n, None] + given.tail[dead]).reshape(-1)
-        recheck = np.sort(np.concatenate((changed, rerouted, upstream, lost_arc, always_checked)))
+        upstream, lost_arc = given.cells_before(changed), given.cells_using(dead)
+        recheck = np.concatenate((changed, rerouted, upstream, lost_arc, always_checked))
+        recheck = np.sort(recheck[given.covered[recheck]])
         is_first = np.diff(recheck, prepend=-1) > 0
         ends_are_up = ~failed_brokers[recheck // n] & ~failed_brokers[recheck % n]
         recheck = recheck[is_first & ends_are_up & (recheck % (n + 1) != 0)]  # a destination's own cell needs no check
@@ -82,7 +82,7 @@ def verify(
         if (is_unproved := grade < levels[recheck // n]).any():
             wrong = np.argmax(is_unproved)
             given.refuse(state, int(recheck[wrong]), int(grade[wrong]), int(checker.value[recheck[wrong]]))
-        cut[position] = np.count_nonzero(given.needed[recheck] & (checker.value[recheck] == CUT))
+        cut.append(np.count_nonzero(given.needed[recheck] & (checker.value[recheck] == CUT)))
         differs = hop != nearest[recheck]
         keys.append(state * n * n + recheck[differs])
         changed_hops.append(hop[differs])
@@ -90,7 +90,7 @@ def verify(
         checker.value[changed] = base[changed]
         if hops is not None and checker.hop is not None:
             checker.hop[rerouted] = hops.base[rerouted]
-    return cut, NextHops(nearest, np.concatenate(keys), np.concatenate(changed_hops))
+    return np.array(cut, np.int64), NextHops(nearest, np.concatenate(keys), np.concatenate(changed_hops))
 
 
 class _CellChecker:
@@ -103,7 +103,6 @@ class _CellChecker:
         self, given: CheckerInput, value: NDArray[Any], hop: Ints | None, cost: NDArray[Any], never: int
     ) -> None:
         self.given, self.value, self.hop, self.cost, self.never = given, value, hop, cost, never
-        self.out = np.searchsorted(given.tail, np.arange(given.n + 1))
 
     def __call__(self, cells: Ints, dead: Bools) -> tuple[Ints, Ints]:
         """Check the claimed path costs, and return what they prove and the best next hop for each routing entry.
@@ -115,10 +114,10 @@ class _CellChecker:
 
     def _check_batch(self, cells: Ints, dead: Bools) -> tuple[Ints, Ints]:
         # List the usable arcs out of each cell's broker. `owner` is the position in `cells` that an arc belongs to.
-        owner, arc = _segment_indices(self.out, cells % self.given.n)
+        owner, arc = self.given.arcs_of(cells)
+        is_live = ~dead[arc]
+        owner, arc = owner[is_live], arc[is_live]
         head = self.given.head[arc]
-        usable = ~dead[arc] & (~self.given.stub[head] | (head == (cells // self.given.n)[owner]))
-        owner, arc, head = owner[usable], arc[usable], head[usable]
         # Compute the cost through each arc, and take the minimum over all arcs and over those to the next hop.
         claimed, head_cost = self.value[cells], self.value[(cells - cells % self.given.n)[owner] + head]
         through = np.where(head_cost >= 0, head_cost + self.cost[arc], self.never)
@@ -136,16 +135,6 @@ class _CellChecker:
         smallest = shortest & (is_cut | (nearest == hop))
         nearest[nearest == self.given.n] = NO_HOP
         return holds.astype(np.int64) + shortest + smallest - 1, nearest
-
-
-def _segment_indices(first: Ints, index: Ints) -> tuple[Ints, Ints]:
-    """Return the indices in the selected segments of a flat array, as (segment, index) arrays.
-
-    Segment i is ``first[i]:first[i + 1]``.
-    """
-    lengths = first[index + 1] - first[index]
-    segment = np.repeat(np.arange(index.size), lengths)
-    return segment, np.arange(segment.size) + np.repeat(first[index] - np.cumsum(lengths) + lengths, lengths)
 
 
 def _group_minimum(size: int, item: Ints, values: NDArray[Any], never: int) -> NDArray[Any]:

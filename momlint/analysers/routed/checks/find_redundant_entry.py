@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 def find(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding per route that is unusable in some or all colours. A pattern may match unusable entries."""
-    facts, rows = context.recovery, context.topology.recovery_rows
-    if facts is None or rows is None or not context.is_whole("brokers", "links", "failures.recovery"):
+    facts = context.recovery
+    if facts is None or not context.is_whole("brokers", "links", "failures.recovery"):
         return
     table = facts.table
     for row in facts.entries.idle.tolist():
@@ -46,7 +46,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
     idle = set(facts.entries.idle.tolist())
     explained = _Explained(context)
     for fault in facts.idle:
-        if fault.row not in idle and not rows[fault.row].is_shared:
+        if fault.row not in idle:
             yield replace(
                 _unusable_route(context, fault.row, fault.keys), without=partial(_unreported, context, explained, fault)
             )

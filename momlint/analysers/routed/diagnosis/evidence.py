@@ -27,6 +27,7 @@ from momlint.analysers.routed.questions.question import Kind, Refuted, RoutingQu
 from momlint.analysers.routed.requests import Decide
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
+from momlint.base.progress import announce_step
 from momlint.findings import Affected, RelatedDraft, Witness
 from momlint.model.topology.takeover import split_brokers
 
@@ -143,7 +144,11 @@ class EngineResults(SourceMap):
             if parts is not None:
                 self.ask.undecided += [(subject, part.undecided) for part in parts if part.undecided is not None]
                 return parts
-        return [sweep(kind, overlay, block, network) for block in blocks(overlay)]
+        results = []
+        for block in blocks(overlay):
+            announce_step("scanning the routes to broker", block.first, overlay.n)
+            results.append(sweep(kind, overlay, block, network))
+        return results
 
     # -- queries -----------------------------------------------------------------------------------------------------
 

@@ -13,6 +13,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.form import NO_ROW
+from momlint.analysers.routed.overlay.ragged import segment_starts
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Place
 
@@ -115,8 +116,9 @@ class SourceMap:
         if self.file_rows is not None:
             return self.file_rows.table_places()
         rows: Sequence[TableRow | RecoveryRow] = self.topology.table_rows
-        if self.topology.recovery_rows is not None:
-            rows = self.topology.recovery_rows
+        if self.topology.recovery_rows is not None and self.recovery_table is not None:
+            # Patterns may stand for millions of rows, so read only the first of each run.
+            rows = [self.topology.recovery_rows[row] for row in segment_starts(self.recovery_table.broker).tolist()]
         return {row.location: row.table_place for row in reversed(rows)}
 
     @cached_property

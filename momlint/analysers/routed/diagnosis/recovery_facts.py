@@ -19,8 +19,9 @@ import numpy as np
 from momlint.analysers.routed.diagnosis.subjects import broker as broker_subject
 from momlint.analysers.routed.diagnosis.subjects import colour as colour_subject
 from momlint.analysers.routed.diagnosis.subjects import hop, missing
-from momlint.analysers.routed.overlay.arcs import NeighbourHops, separated
+from momlint.analysers.routed.overlay.arcs import NeighbourHops
 from momlint.analysers.routed.overlay.detours import passing
+from momlint.analysers.routed.overlay.disconnections import disconnected_pairs
 from momlint.analysers.routed.overlay.following import entries as next_hops_at
 from momlint.analysers.routed.overlay.following import entry
 from momlint.analysers.routed.overlay.form import NO_ROW
@@ -106,16 +107,18 @@ class RecoveryFacts:
         return known
 
     @cached_property
-    def _rows_of(self) -> dict[int, list[int]]:
-        """Index the recovery routes by broker and destination.
-
-        The result maps ``broker * n + destination`` to ascending route indices.
-        """
-        rows_by_pair: defaultdict[int, list[int]] = defaultdict(list)
+    def _by_pair(self) -> tuple[NDArray[np.int64], NDArray[np.intp]]:
+        """Return the sorted ``broker * n + destination`` of the routes, and the route indices in that order."""
         pairs = self.overlay.keys.pair(self.table.broker, self.table.to)
-        for row, pair in enumerate(pairs.tolist()):
-            rows_by_pair[pair].append(row)
-        return rows_by_pair
+        order = np.argsort(pairs, kind="stable")
+        return pairs[order], order
+
+    def _rows_of(self, broker: int, to: int) -> list[int]:
+        """Return the ascending indices of a broker's routes to one destination."""
+        pairs, order = self._by_pair
+        pair = self.overlay.keys.pair(broker, to)
+        rows: list[int] = order[slice(*np.searchsorted(pairs, (pair, pair + 1)))].tolist()
+        return rows
 
     # -- MOM404 -------------------------------------------------------------------------------------------------
 
@@ -169,9 +172,8 @@ class RecoveryFacts:
     def _is_covered(self, row: int) -> bool:
         """Return whether other routes for the same broker and destination cover all colours of this route."""
         table = self.table
-        pair = self.overlay.keys.pair(int(table.broker[row]), int(table.to[row]))
         covered = np.zeros(table.colours, np.bool_)
-        for other in self._rows_of[pair]:
+        for other in self._rows_of(int(table.broker[row]), int(table.to[row])):
             if other != row:
                 covered[table.colours_of(other)] = True
         return bool(covered[table.colours_of(row)].all())
@@ -226,7 +228,7 @@ class RecoveryFacts:
 
     def _row_for(self, broker: int, to: int, colour: int) -> int:
         """Return the route that should list the colour, preferring the correct next hop, or `NO_ROW`."""
-        rows = self._rows_of.get(self.overlay.keys.pair(broker, to), [])
+        rows = self._rows_of(broker, to)
         if len(rows) > 1:
             nearest = self.towards.column(colour, to).nearest[broker]
             rows = [row for row in rows if self.table.via[row] == nearest] or rows
@@ -327,15 +329,17 @@ class RecoveryFacts:
 
     @cached_property
     def idle(self) -> list[RouteFault]:
-        """Return the routes whose destination is unreachable in at least one of their colours."""
+        """Return the exact routes whose destination is unreachable in at least one of their colours."""
         table = self.table
+        exact = table.rows - table.shared
         in_row = Packing(table.colours)  # packs (route, colour)
-        claims = in_row.pack(np.repeat(np.arange(table.rows), np.diff(table.start)), table.listed)
+        start = table.start[: exact + 1]
+        claims = in_row.pack(np.repeat(np.arange(exact), np.diff(start)), table.listed[: start[-1]])
+        sources, dests = table.broker[:exact], table.to[:exact]
         rows, colours = [np.zeros(0, np.int64)], [np.zeros(0, np.int64)]
-        for colour, apart in separated(self.overlay, self.context.all_colours, table.broker, table.to):
+        for colour, apart in disconnected_pairs(self.overlay, self.context.all_colours, sources, dests):
             # Keep the routes that apply in this colour. An inverted route applies in the colours that it does not list.
-            row = np.flatnonzero(apart)
-            row = row[among(in_row.pack(row, colour), claims) != table.inverted[row]]
+            row = apart[among(in_row.pack(apart, colour), claims) != table.inverted[apart]]
             rows.append(row)
             colours.append(np.full(row.size, colour, np.int64))
         row = np.concatenate(rows)

@@ -26,7 +26,7 @@ def gather(
     start: NDArray[np.int64], listed: NDArray[np.int32], rows: NDArray[np.integer]
 ) -> tuple[NDArray[np.int64], NDArray[np.int32]]:
     """Return the offsets and flat array of the sets selected by `rows`, in that order."""
-    lengths = np.diff(start)[rows]
+    lengths = start[1:][rows] - start[rows]
     return starts_of(lengths), listed[np.repeat(start[rows], lengths) + ramp(lengths)]
 
 

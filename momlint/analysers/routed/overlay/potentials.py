@@ -4,12 +4,15 @@ The *potential* of (colour, destination, broker) is the cost of the routed path 
 base only at or upstream of a *turn*: an entry whose next hop changes or fails. For single-link failures, the number of
 such entries equals the total length of the base paths, regardless of the number of colours.
 
+No path crosses a non-transit broker, or *leaf*. The transit brokers are therefore measured first, and a leaf only if it
+is a turn or the cost of its next hop changes.
+
 A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
@@ -18,9 +21,10 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.columns import DeadHops, DestinationBlock, LinkData, towards
 from momlint.analysers.routed.overlay.costs import ExactCosts
+from momlint.analysers.routed.overlay.exits import Exits
 from momlint.analysers.routed.overlay.following import cheapest_live_arcs
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
-from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct, ramp
+from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct
 from momlint.analysers.routed.overlay.tables import only_along, upstream
 
 #: The batch size for entries (each with all its broker's arcs) and for other large arrays.
@@ -33,7 +37,8 @@ class Potentials:
 
     `base` ([dest, loc], int64 or object) holds the normal costs to the destinations in `block`. `key` (int64[M]) holds
     the sorted keys ``(colour * n + dest) * n + loc`` of the entries whose path a colour affects. `value` holds their
-    costs in that colour, which may equal the base.
+    costs in that colour, which may equal the base. `is_shortest` (bool[dest]) marks the destinations whose base paths
+    are all shortest. Towards those, `key` omits a leaf that keeps both its next hop and that broker's cost.
     """
 
     overlay: Overlay
@@ -42,6 +47,7 @@ class Potentials:
     base: NDArray[Any]
     key: NDArray[np.int64]
     value: NDArray[Any]
+    is_shortest: NDArray[np.bool_]
 
     @classmethod
     def of(cls, overlay: Overlay, block: DestinationBlock | None = None, network: LinkData | None = None) -> Potentials:
@@ -51,8 +57,31 @@ class Potentials:
         part = towards(overlay, block)
         hop = base_hops(overlay, block)
         base = _base_potentials(hop, block, network)
-        key = _changed(part, network, block, hop)
-        return cls(part, network.costs, block, base, key, _changed_potentials(part, network, block, base, key))
+        is_shortest = _are_shortest(overlay, block, network.costs, base)
+        is_transit = np.ones(overlay.n, np.bool_) if overlay.transit is None else overlay.transit
+        turns = _turns(part, network, block, hop)
+        at_transit = is_transit[overlay.keys.loc_of(turns)]
+        key = _with_upstream(overlay, block, np.where(is_transit, hop, NO_HOP), turns[at_transit])
+        value = _changed_potentials(part, network, block, base, key)
+        core = cls(part, network.costs, block, base, key, value, is_shortest)
+        if overlay.transit is None:
+            return core
+        return core._with_leaves(network, np.where(is_transit, NO_HOP, hop), turns[~at_transit])
+
+    def _with_leaves(self, network: LinkData, hop: NDArray[np.int32], turns: NDArray[np.int64]) -> Potentials:
+        """Add the leaves to the costs of the transit brokers, given the leaves' normal next hops and their turns."""
+        overlay, costs = self.overlay, self.costs
+        cell = _cells_in(overlay, self.block, self.key)
+        matters = (
+            np.asarray(self.value != self.base.reshape(-1)[cell], bool) | ~self.is_shortest[overlay.keys.dest_of(cell)]
+        )
+        parent, child = upstream(hop).members(cell[matters])
+        key = distinct(np.concatenate((turns, (self.key - cell)[matters][parent] + child)))
+        moves, cost, onward = _first_hops(overlay, network, key)
+        value = np.full(key.size, costs.infinite, costs.whole.dtype)
+        value[moves] = np.minimum(cost[moves] + self.at(onward[moves]), costs.infinite)
+        place = np.searchsorted(key, self.key)
+        return replace(self, key=np.insert(key, place, self.key), value=np.insert(value, place, self.value))
 
     def at(self, key: NDArray[np.int64]) -> NDArray[Any]:
         """Return the path cost of each routing entry. The entries' destinations must be in this block."""
@@ -71,12 +100,11 @@ class Potentials:
         If the base paths are shortest and this is empty, all paths in all colours are shortest (Bellman's condition).
         """
         overlay, packing = self.overlay, self.overlay.keys
-        degree = np.bincount(overlay.arc_tail, minlength=overlay.n)
-        first_arc = np.cumsum(degree) - degree
+        exits = Exits(overlay.n, overlay.arc_tail, overlay.arc_head, overlay.transit)
         base, whole = self.base.reshape(-1), self.costs.whole
         suspects = np.asarray(self.value < self.costs.infinite, bool)
         # Shortest base paths are a lower bound on the costs in every colour.
-        bounded = self._shortest_base
+        bounded = self.is_shortest
         cell = _cells_in(overlay, self.block, self.key)
         row = cell // max(overlay.n, 1)
         suspects &= ~bounded[row] | np.asarray(self.value > base[cell], bool)
@@ -85,12 +113,11 @@ class Potentials:
         improvable = [np.zeros(0, np.int64)]
         for start in range(0, suspect.size, _SUSPECTS):
             chosen = suspect[start : start + _SUSPECTS]
-            # Pair each suspect with every arc out of its broker.
+            # Pair each suspect with every arc that its messages may take.
             loc = packing.loc_of(self.key[chosen])
-            arc_counts = degree[loc]
-            entry = np.repeat(chosen, arc_counts)
-            arc = np.repeat(first_arc[loc], arc_counts) + ramp(arc_counts)
-            neighbour_cell = cell[entry] - np.repeat(loc, arc_counts) + overlay.arc_head[arc]
+            which, arc = exits.of(loc, row[chosen] + self.block.first)
+            entry = chosen[which]
+            neighbour_cell = (cell[chosen] - loc)[which] + overlay.arc_head[arc]
             # Keep the arcs that may be cheaper according to the lower bound.
             better = np.asarray(base[neighbour_cell] + whole[arc] < self.value[entry], bool) | ~bounded[row[entry]]
             entry, arc, neighbour_cell = entry[better], arc[better], neighbour_cell[better]
@@ -110,17 +137,25 @@ class Potentials:
             improvable.append(distinct(self.key[entry[live & better]]))
         return np.concatenate(improvable)
 
-    @property
-    def _shortest_base(self) -> NDArray[np.bool_]:
-        """Return a mask (bool[dest]) of the destinations whose base paths are all shortest."""
-        overlay = self.overlay
-        shortest = np.ones(self.base.shape[0], np.bool_)
-        step = max(1, _SUSPECTS // max(overlay.arc_tail.size, 1))
-        for start in range(0, shortest.size, step):
-            base = self.base[start : start + step]
-            onward = base[:, overlay.arc_head] + self.costs.whole
-            shortest[start : start + step] = np.asarray(base[:, overlay.arc_tail] <= onward, bool).all(axis=1)
-        return shortest
+
+def _are_shortest(
+    overlay: Overlay, block: DestinationBlock, costs: ExactCosts, base: NDArray[Any]
+) -> NDArray[np.bool_]:
+    """Return a mask (bool[dest]) of the destinations in `block` whose base paths are all shortest."""
+    tail, head = overlay.arc_tail, overlay.arc_head
+    into_leaf = np.zeros(head.size, np.bool_) if overlay.transit is None else ~overlay.transit[head]
+    shortest = np.ones(len(base), np.bool_)
+    arcs = np.flatnonzero(~into_leaf)
+    step = max(1, _SUSPECTS // max(arcs.size, 1))
+    for start in range(0, shortest.size, step):
+        part = base[start : start + step]
+        onward = part[:, head[arcs]] + costs.whole[arcs]
+        shortest[start : start + step] = np.asarray(part[:, tail[arcs]] <= onward, bool).all(axis=1)
+    # An arc into a leaf is a shortcut only to that leaf.
+    arcs = np.flatnonzero(into_leaf & (head >= block.first) & (head < block.last))
+    row = head[arcs] - block.first
+    shortest[row[np.asarray(base[row, tail[arcs]] > costs.whole[arcs], bool)]] = False
+    return shortest
 
 
 def base_hops(overlay: Overlay, block: DestinationBlock) -> NDArray[np.int32]:
@@ -183,8 +218,8 @@ def _base_entries(
     return np.sort(keys.in_colour(dead.colour[which], keys.cell(row + block.first, loc)[user]))
 
 
-def _changed(overlay: Overlay, network: LinkData, block: DestinationBlock, hop: NDArray[np.int32]) -> NDArray[np.int64]:
-    """Return the routing entries that a failure changes or breaks, and those that lead to them.
+def _turns(overlay: Overlay, network: LinkData, block: DestinationBlock, hop: NDArray[np.int32]) -> NDArray[np.int64]:
+    """Return the routing entries that a failure changes or breaks.
 
     Each entry is encoded as ``(colour * n + dest) * n + broker``, in a sorted int64 array.
     """
@@ -192,7 +227,13 @@ def _changed(overlay: Overlay, network: LinkData, block: DestinationBlock, hop: 
     differs = overlay.delta_next != overlay.base.reshape(-1)[keys.cell_of(overlay.delta_key)]
     degraded = _base_entries(network, block, hop, network.degraded)
     turns = distinct(np.concatenate((overlay.delta_key[differs], degraded)))
-    turns = turns[keys.dest_of(turns) != keys.loc_of(turns)]
+    return turns.compress(keys.dest_of(turns) != keys.loc_of(turns))
+
+
+def _with_upstream(
+    overlay: Overlay, block: DestinationBlock, hop: NDArray[np.int32], turns: NDArray[np.int64]
+) -> NDArray[np.int64]:
+    """Return the sorted keys of the `turns`, and of the entries that lead to them along `hop`."""
     children = upstream(hop)
     levels = [turns]
     level = turns
@@ -207,11 +248,11 @@ def _changed(overlay: Overlay, network: LinkData, block: DestinationBlock, hop: 
     return np.sort(np.concatenate(levels))
 
 
-def _changed_potentials(
-    overlay: Overlay, network: LinkData, block: DestinationBlock, base: NDArray[Any], key: NDArray[np.int64]
-) -> NDArray[Any]:
-    """Return the path cost of each entry in `key` in its own colour, summed by pointer doubling."""
-    n, keys, costs = overlay.n, overlay.keys, network.costs
+def _first_hops(
+    overlay: Overlay, network: LinkData, key: NDArray[np.int64]
+) -> tuple[NDArray[np.bool_], NDArray[Any], NDArray[np.int64]]:
+    """Return whether each of the sorted entries has a working hop, its cost, and the key of the entry that follows."""
+    keys, costs = overlay.keys, network.costs
     colour, cell = keys.colour_and_cell(key)
     loc = keys.loc_of(cell)
     next_hop = overlay.base.reshape(-1)[cell]
@@ -223,7 +264,15 @@ def _changed_potentials(
     arc = cheapest_live_arcs(overlay, network.hops, colour, loc, next_hop)
     moves = arc >= 0
     cost = np.where(moves, costs.whole[np.maximum(arc, 0)], 0) if costs.whole.size else np.zeros(key.size, np.int64)
-    onward = np.where(moves, key - loc + np.maximum(next_hop, 0), key)
+    return moves, cost, np.where(moves, key - loc + np.maximum(next_hop, 0), key)
+
+
+def _changed_potentials(
+    overlay: Overlay, network: LinkData, block: DestinationBlock, base: NDArray[Any], key: NDArray[np.int64]
+) -> NDArray[Any]:
+    """Return the path cost of each entry in `key` in its own colour, summed by pointer doubling."""
+    n, costs = overlay.n, network.costs
+    moves, cost, onward = _first_hops(overlay, network, key)
     place = Finder(key).find(onward)
     inside = moves & (place >= 0)
     # A path that leaves the changed entries continues in the base. A pointer to itself marks the end.

@@ -40,8 +40,11 @@ class ValueIndex:
     """Indexes the positions of an array by their values, from 0 to `size` - 1. Other values are ignored."""
 
     def __init__(self, values: NDArray[np.integer], size: int) -> None:
-        self._order = np.argsort(values, kind="stable")
-        self._start = np.searchsorted(values[self._order], np.arange(size + 1))
+        positions = np.flatnonzero((values >= 0) & (values < size))
+        # numpy radix-sorts 16-bit integers, about ten times faster than wider ones.
+        kept = values[positions].astype(np.uint16 if size <= 1 << 16 else np.intp)
+        self._order = positions[np.argsort(kept, kind="stable")]
+        self._start = np.append(0, np.cumsum(np.bincount(kept, minlength=size)))
 
     def members(self, wanted: NDArray[np.integer]) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
         """Return the sorted pairs (i, position) for which ``values[position] == wanted[i]``."""

@@ -22,6 +22,7 @@ from momlint.analysers.routed.overlay.healing import healed_deltas
 from momlint.analysers.routed.overlay.paths import solve
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.sizes import limit_entries
+from momlint.base.progress import announce_step
 
 Brokers: TypeAlias = "Sequence[int] | NDArray[np.integer]"
 
@@ -121,6 +122,8 @@ def _blocks(overlay: Overlay, rows: NDArray[np.intp]) -> Iterator[NDArray[np.int
     has_few = overlay.transit is not None and 2 * np.count_nonzero(overlay.transit) < overlay.n
     step = max(1, _BLOCK // overlay.n if has_few else rows.size)
     for first in range(0, rows.size, step):
+        if step < rows.size:
+            announce_step("routing to broker", first, rows.size)
         yield rows[first : first + step]
 
 

@@ -17,6 +17,8 @@ from numpy.typing import NDArray
 from momlint.analysers.routed.overlay.colour_sets import compact, starts_of
 from momlint.analysers.routed.overlay.excerpt import BlockReport
 from momlint.findings import Place
+from momlint.model.topology.resolution.recovery_arrays import RouteArrays
+from momlint.model.topology.resolution.recovery_patterns import PatternRows
 from momlint.model.topology.resolved import RecoveryRow
 from momlint.source.rows import row_place, table_place
 
@@ -36,12 +38,14 @@ class RecoveryTable:
     ``inverted``  bool[R]    the row's run lists the colours in which it does *not* apply
     ``start``     int64[R+1] run r is ``listed[start[r]:start[r + 1]]``
     ``listed``    int32[K]   dense colour ids, strictly ascending in each run
-    ``position``  int32[R]   where the row was read: a line of CSV, a row of Parquet (both from 1), an index of
-                             ``Topology.recovery_rows``; 0, 1, 2 … where the table was computed
+    ``position``  int32[R]   where the row was read: a line of CSV or a row of Parquet (both from 1). Only a table
+                             file gives it a meaning
     ============  =========  ============================================================================
 
     A row is inverted exactly when it applies in more than half of the colours: most rows apply in all colours but
     a few, and so the arrays stay as short as the differences between colours.
+
+    The last `shared` rows come from default and wildcard routes.
     """
 
     colours: int
@@ -52,6 +56,7 @@ class RecoveryTable:
     start: NDArray[np.int64]
     listed: NDArray[np.int32]
     position: NDArray[np.int32]
+    shared: int = 0
 
     @property
     def rows(self) -> int:
@@ -122,6 +127,7 @@ class FileRows(Sequence[RecoveryRow]):
             via=int(table.via[row]),
             colours=tuple(table.listed[table.start[row] : table.start[row + 1]].tolist()),
             inverted=bool(table.inverted[row]),
+            is_shared=row >= table.rows - table.shared,
         )
 
     def table_places(self) -> dict[int, Place]:
@@ -144,9 +150,11 @@ class RouteBatch(NamedTuple):
 
 
 def table_of_rows(rows: Sequence[RecoveryRow], colours: int) -> RecoveryTable:
-    """Convert recovery routes to arrays. The position of an inline route is its index in `rows`."""
+    """Convert recovery routes to arrays."""
     if isinstance(rows, FileRows):
         return rows.table
+    if isinstance(rows, PatternRows):
+        return table_of_arrays(rows.arrays, colours, exact=len(rows.exact))
     lengths = np.fromiter((len(row.colours) for row in rows), np.int64, len(rows))
     listed = np.fromiter(chain.from_iterable(row.colours for row in rows), np.int32, int(lengths.sum()))
     part = tidy(
@@ -160,6 +168,22 @@ def table_of_rows(rows: Sequence[RecoveryRow], colours: int) -> RecoveryTable:
         position=np.arange(len(rows), dtype=np.int32),
     )
     return join([part], colours)[0]
+
+
+def table_of_arrays(routes: RouteArrays, colours: int, exact: int) -> RecoveryTable:
+    """Convert expanded routes, of which the first `exact` have no pattern."""
+    start, listed, inverted = compact(routes.colours.start, routes.colours.listed, routes.colours.inverted, colours)
+    return RecoveryTable(
+        colours,
+        broker=routes.broker,
+        to=routes.to,
+        via=routes.via,
+        inverted=inverted,
+        start=start,
+        listed=listed,
+        position=routes.position,
+        shared=routes.to.size - exact,
+    )
 
 
 def tidy(

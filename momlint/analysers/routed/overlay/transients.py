@@ -158,6 +158,10 @@ def loop_entries_in(
 ) -> LoopEntries:
     """Return the entries that may form transient loops for the destinations in `block`."""
     part = towards(overlay, block)
+    if overlay.transit is not None:
+        # No next hop leads through a non-transit broker, so its entry is on a cycle only if it names the broker itself.
+        loc = part.keys.loc_of(part.delta_key)
+        part = part.with_deltas(overlay.transit[loc] | (part.delta_next == loc))
     column = _base_column(overlay, block, network.hops)
     already_loops = _looping_columns(column)
     group = part.keys.column_of(part.delta_key)
@@ -260,7 +264,10 @@ def _looping_columns(column: NDArray[np.int32]) -> NDArray[np.bool_]:
     pointer = Keys(n).cell(np.arange(rows)[:, None], np.where(end, np.arange(n), column)).ravel()
     span = 1
     while span < n:
-        pointer = pointer[pointer]
+        onward = pointer[pointer]
+        if np.array_equal(onward, pointer):
+            break
+        pointer = onward
         span *= 2
     arrived: NDArray[np.bool_] = end.ravel()[pointer].reshape(rows, n)
     return np.logical_not(arrived.all(axis=1))

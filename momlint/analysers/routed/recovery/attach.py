@@ -12,6 +12,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.excerpt import Excerpt
 from momlint.analysers.routed.overlay.super_tables import FileRows
+from momlint.analysers.routed.recovery.defaults import expand_defaults
 from momlint.analysers.routed.recovery.parquet import Fetched
 from momlint.analysers.routed.recovery.read import RecoveryFile, read_destinations, read_fetched, read_recovery
 from momlint.base.access import read_regular
@@ -71,7 +72,7 @@ def attach_recovery(
     loaded.sources.append(source)
     loaded.documents.append((source, document))
     report = None if excerpt is None else excerpt.report
-    topology.recovery_rows = FileRows(recovery.table, number, held, report)
+    topology.recovery_rows = FileRows(expand_defaults(recovery.table, topology), number, held, report)
     if not recovery.complete:
         topology.incomplete |= {"failures.recovery"}
     for problem in recovery.problems:

@@ -23,12 +23,14 @@ def condense(
     delta_key: NDArray[np.int64],
     delta_next: NDArray[np.int32],
     first_dest: int = 0,
+    first_broker: int = 0,
 ) -> RecoveryTable:
     """Build each broker's condensed recovery table from its normal next hops and their changes per colour.
 
     Each base entry becomes one row, which applies in every colour that has no delta for it. The deltas, grouped by next
     hop, form the other rows. An entry without a next hop has no row. Time and memory grow with n² and the number of
-    deltas. The rows of `base` are the consecutive destinations from `first_dest`.
+    deltas. The rows of `base` are the consecutive destinations from `first_dest`, and its columns the brokers from
+    `first_broker`.
 
     Rows are sorted by broker, then by the first colour in which they apply, then by destination.
     """
@@ -37,6 +39,7 @@ def condense(
     pair_of = Packing(len(base))  # packs (broker, row of `base`)
     _, dest, loc = keys.split(key)
     dest -= first_dest
+    loc -= first_broker
     differs = hop != base[dest, loc]
     if not differs.all():  # drop deltas that repeat the base
         key, hop, dest, loc = key[differs], hop[differs], dest[differs], loc[differs]
@@ -76,7 +79,7 @@ def condense(
     start, listed = gather(start, listed, order)
     return RecoveryTable(
         colours,
-        broker=broker[order].astype(np.int32),
+        broker=(broker[order] + first_broker).astype(np.int32),
         to=(to[order] + first_dest).astype(np.int32),
         via=via[order],
         inverted=inverted[order],

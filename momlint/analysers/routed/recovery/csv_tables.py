@@ -20,6 +20,7 @@ from typing import BinaryIO
 import numpy as np
 from numpy.typing import NDArray
 
+from momlint.analysers.routed.overlay.colour_sets import gather, starts_of
 from momlint.analysers.routed.overlay.super_tables import RouteBatch, tidy
 from momlint.analysers.routed.recovery.parts import (
     COLUMNS,
@@ -32,6 +33,7 @@ from momlint.analysers.routed.recovery.parts import (
 from momlint.analysers.routed.recovery.quoting import cell_name, split_names
 from momlint.base.access import Access, open_regular, too_large
 from momlint.base.phrasing import phrase
+from momlint.base.progress import announce_step
 from momlint.source.csv_text import HEADER_LINES, InvalidCsv, find_header, records
 
 #: The maximum number of CSV rows, and of characters, in one batch.
@@ -94,6 +96,7 @@ def _csv_parts(stream: Iterable[str], names: TableNames) -> Iterator[RouteBatch]
             batch.append((line, record))
             characters += sum(map(len, record))
             if len(batch) == _CSV_ROWS or characters >= _CSV_TEXT:
+                announce_step(f"reading route {line:,}")
                 yield _csv_part(batch, at, names)
                 batch, characters = [], 0
     except InvalidCsv as error:
@@ -109,11 +112,10 @@ def _csv_part(batch: Sequence[tuple[int, list[str]]], at: Mapping[str, int], nam
     lines = [line for line, _ in batch]
     columns = list(zip(*(record for _, record in batch), strict=True))
 
-    # A broker may be quoted like a colour. An exact name wins over a quoted one.
-    brokers = {**{cell_name(name): index for name, index in names.broker_ids.items()}, **names.broker_ids}
-
     def ids(column: str) -> NDArray[np.int32]:
-        texts, known = columns[at[column]], brokers
+        texts, brokers = columns[at[column]], names.brokers_in(column)
+        # A broker may be quoted like a colour. An exact name wins over a quoted one.
+        known = {**{cell_name(name): index for name, index in brokers.items()}, **brokers}
         indices = [known.get(text, -1) for text in texts]
         if -1 in indices:
             for index, text in enumerate(texts):
@@ -136,16 +138,7 @@ def _csv_part(batch: Sequence[tuple[int, list[str]]], at: Mapping[str, int], nam
                 names.complete = False
         cells = tuple(excepted[index] if empty else cells[index] for index, empty in enumerate(blank))
         inverted[:] = blank
-    sets = [split_names(cell) for cell in cells]
-    lengths = np.fromiter(map(len, sets), np.int64, len(sets))
-    known = names.colour_ids
-    listed = np.array([known.get(name, -1) for colour_names in sets for name in colour_names], np.int32)
-    bad = np.flatnonzero(listed < 0)
-    if bad.size:
-        flat = [name for colour_names in sets for name in colour_names]
-        row = np.repeat(np.arange(len(sets)), lengths)
-        for index in bad.tolist():
-            names.miss("colour", flat[index], lines[int(row[index])])
+    lengths, listed = _colour_lists(cells, lines, names)
     return tidy(
         colours=len(names.colours),
         broker=ids("broker"),
@@ -156,3 +149,22 @@ def _csv_part(batch: Sequence[tuple[int, list[str]]], at: Mapping[str, int], nam
         listed=listed,
         position=np.array(lines, np.int32),
     )
+
+
+def _colour_lists(
+    cells: Sequence[str], lines: Sequence[int], names: TableNames
+) -> tuple[NDArray[np.int64], NDArray[np.int32]]:
+    """Return the number of colours in each cell, and all their ids. Record unknown names, whose id is -1."""
+    # Most cells repeat another, so split each text once.
+    numbers = {cell: number for number, cell in enumerate(dict.fromkeys(cells))}
+    sets = [split_names(cell) for cell in numbers]
+    known = names.colour_ids
+    ids = np.array([known.get(name, -1) for name in chain.from_iterable(sets)], np.int32)
+    if (ids < 0).any():
+        for cell, line in zip(cells, lines, strict=True):
+            for name in sets[numbers[cell]]:
+                if name not in known:
+                    names.miss("colour", name, line)
+    set_of_cell = np.fromiter(map(numbers.__getitem__, cells), np.int64, len(cells))
+    start, listed = gather(starts_of(np.fromiter(map(len, sets), np.int64, len(sets))), ids, set_of_cell)
+    return np.diff(start), listed

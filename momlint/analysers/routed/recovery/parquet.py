@@ -69,19 +69,22 @@ def pieces_of(path: str, names: TableNames) -> list[RowGroup]:
             for group in range(count):
                 dests = _broker_ids(read(group), "to", before, names)
                 lowest, highest = (int(dests.min()), int(dests.max())) if dests.size else (0, 0)
+                if highest == len(names.brokers):  # A default route leads to every broker.
+                    lowest, highest = 0, highest - 1
                 pieces.append(RowGroup(file, group, before, rows=dests.size, lowest=lowest, highest=highest))
                 before += dests.size
     return pieces
 
 
 def read_held(pieces: Sequence[RowGroup], held: NDArray[np.bool_], names: TableNames) -> Iterator[RouteBatch]:
-    """Yield the rows whose destination is in `held` (bool[N]), with their positions in the whole table."""
+    """Yield the default routes and those to `held` (bool[N]), with their positions in the whole table."""
+    is_wanted = np.append(held, True)
     needed = (piece for piece in pieces if held[piece.lowest : piece.highest + 1].any())
     for file, in_file in groupby(needed, attrgetter("file")):
         with _row_groups(file, names) as (_, read):
             for piece in in_file:
                 group = read(piece.group)
-                kept = held[_broker_ids(group, "to", piece.before, names)]
+                kept = is_wanted[_broker_ids(group, "to", piece.before, names)]
                 rows = _parquet_part(group if kept.all() else group.filter(kept), 0, names)
                 yield rows._replace(
                     position=(piece.before + 1 + np.flatnonzero(kept)[rows.position - 1]).astype(np.int32)
@@ -267,7 +270,7 @@ def _broker_ids(piece: Any, column: str, before: int, names: TableNames) -> NDAr
     parts = [np.zeros(0, np.int32)]
     first = before + 1
     for chunk in piece.column(column).chunks:
-        ids, texts = _ids(chunk, column, names.broker_ids)
+        ids, texts = _ids(chunk, column, names.brokers_in(column))
         bad = np.flatnonzero(ids < 0)
         for position, name in zip((first + bad).tolist(), texts(bad), strict=True):
             names.miss("broker" if name else "field", name or column, position)

@@ -16,10 +16,18 @@ from momlint.model.topology.validation.nearest import did_you_mean
 COLUMNS = ("broker", "to", "via", "colours")
 #: The optional column that lists the colours in which a row does not apply.
 EXCEPT = "except"
+#: The destination of a default route.
+DEFAULT = "*"
+#: An empty column states the version of the format. Version 1 has no such column, and version 2 adds default routes.
+VERSION_PREFIX = "momlint_tables_"
+VERSION_COLUMN = f"{VERSION_PREFIX}2"
 
 #: The maximum number of spelling suggestions, which are slow to compute.
 _MAX_HINTS = 20
-_NO_PATTERNS = "a table file takes no patterns; name each broker, or write the routes under `failures.recovery`"
+_NO_PATTERNS = (
+    "the only pattern in a table file is `*` under `to`; "
+    "name each broker, or write the routes under `failures.recovery`"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +87,10 @@ class TableNames:
         self.broker_ids = {name: index for index, name in enumerate(self.brokers)}
         self.colour_ids = {name: index for index, name in enumerate(self.colours)}
 
+    def brokers_in(self, column: str) -> Mapping[str, int]:
+        """Return the names that a column of brokers may hold. `DEFAULT` has the index after the last broker."""
+        return {DEFAULT: len(self.brokers), **self.broker_ids} if column == "to" else self.broker_ids
+
     def miss(self, what: str, name: str, position: int, times: int = 1) -> None:
         """Record an unknown broker or colour, or an empty cell if `what` is ``field``."""
         self.complete = False
@@ -116,7 +128,11 @@ def both_given(position: int) -> RecoveryProblem:
 
 
 def check_columns(found: Sequence[str], position: int | None) -> None:
-    """Raise `Unreadable` if a required column is missing from the header `found`, or a known column occurs twice."""
+    """Raise `Unreadable` if the header `found` has an unknown version, lacks a column, or has a known one twice."""
+    for name in found:
+        if name.startswith(VERSION_PREFIX) and name != VERSION_COLUMN:
+            version = name.removeprefix(VERSION_PREFIX)
+            raise Unreadable(phrase("unknown-table-version", version=version), "upgrade momlint", position)
     lacking = [name for name in COLUMNS if name not in found]
     # A file that uses `except` in every row needs no `colours` column.
     if lacking == ["colours"] and EXCEPT in found:

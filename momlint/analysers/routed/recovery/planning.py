@@ -12,6 +12,7 @@ from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.colours import MAX_COLOURS, PlannedColour, planned_colours
 from momlint.analysers.routed.recovery.condensing import condense
+from momlint.analysers.routed.recovery.defaults import table_with_defaults
 from momlint.analysers.routed.recovery.sizes import Sizes, neighbour_counts, sizes
 from momlint.model.topology.resolved import Colour, Topology
 
@@ -33,6 +34,10 @@ class RecoveryPlan:
         """Return the condensed recovery tables of all brokers."""
         overlay = self.overlay
         return condense(overlay.n, overlay.colours, overlay.base, overlay.delta_key, overlay.delta_next)
+
+    def short_table(self) -> RecoveryTable:
+        """Return `table` with default routes for the non-transit brokers (see `defaults`)."""
+        return self.table() if self.overlay.transit is None else table_with_defaults(self.overlay)
 
     def sizes(self, table: RecoveryTable) -> Sizes:
         """Return the sizes of this plan's tables before and after condensing them into `table`."""

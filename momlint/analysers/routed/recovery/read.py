@@ -9,7 +9,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal
 
 import numpy as np
@@ -19,6 +19,7 @@ from momlint.analysers.routed.overlay.excerpt import RowGroup
 from momlint.analysers.routed.overlay.super_tables import RecoveryTable, RouteBatch, join
 from momlint.analysers.routed.recovery.arrow import is_parquet
 from momlint.analysers.routed.recovery.csv_tables import read_csv
+from momlint.analysers.routed.recovery.defaults import expand_defaults
 from momlint.analysers.routed.recovery.parquet import Fetched, pieces_of, read_held, read_parquet, read_stream
 from momlint.analysers.routed.recovery.parts import (
     RecoveryProblem,
@@ -57,7 +58,7 @@ def read_recovery(
 ) -> RecoveryFile:
     """Read a ``.csv`` or ``.parquet`` file, and convert its names to indices into `brokers` and `colours`.
 
-    `access` restricts the readable files.
+    `access` restricts the readable files. Default routes stay as they are written; see `expand_defaults`.
 
     A missing or invalid file raises nothing. It appears in `RecoveryFile.problems`, as MOM104 for an undeclared broker
     and as MOM102 otherwise.
@@ -115,7 +116,8 @@ def read_destinations(topology: Topology, pieces: Sequence[RowGroup], held: NDAr
     """Read only the routes to the destinations in `held` (bool[N]). `pieces` comes from `list_pieces`."""
     assert topology.recovery_file is not None
     names = names_of(topology)
-    return _recovery(topology.recovery_file, read_held(pieces, held, names), "row", names)
+    recovery = _recovery(topology.recovery_file, read_held(pieces, held, names), "row", names)
+    return replace(recovery, table=expand_defaults(recovery.table, topology, held))
 
 
 def _recovery(path: str, reader: Iterator[RouteBatch], unit: Literal["line", "row"], names: TableNames) -> RecoveryFile:

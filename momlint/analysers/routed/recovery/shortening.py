@@ -8,6 +8,8 @@ store's own link has failed::
     - {to: "store-n*", via: north, except: []}
     - {to: store-n1, via: standby, scenarios: [store-n1--north]}
 
+A leaf may already have default routes (see `defaults`). It keeps them unless narrower patterns are shorter.
+
 Sets of colours are integers with one bit for each colour.
 """
 
@@ -17,6 +19,8 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import reduce
+from operator import or_
 from typing import NamedTuple
 
 import numpy as np
@@ -24,10 +28,11 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.colours import PlannedColour
+from momlint.analysers.routed.recovery.defaults import LEAST_SAVING
+from momlint.analysers.routed.recovery.parts import DEFAULT
+from momlint.base.progress import announce_step
 from momlint.model.topology.resolution.recovery_patterns import ColourMasks
 
-#: A broker's table stays exact unless patterns save this many routes, because exact routes are easier to read.
-LEAST_SAVING = 10
 #: The fewest brokers that a pattern must match.
 _LEAST_MATCHES = 3
 #: The most patterns that may lie inside one another. Each level doubles the search.
@@ -73,21 +78,69 @@ def short_tables(
     root = _prefix_tree("", list(range(len(brokers))), brokers, _MOST_LEVELS)
     routes_at: dict[int, list[ShortRoute]] = {}
     shortened: set[int] = set()
+    with_defaults: set[int] = set()
+    destinations, branches = [*brokers, DEFAULT], list(_branches(root))
     for location, rows in _rows_by_broker(table, masks):
+        announce_step("shortening table", location, len(brokers))
         hops_to: defaultdict[int, dict[int, int]] = defaultdict(dict)
         for to, via, mask in rows:
             hops_to[to][via] = mask
-        routes = _BrokerTable(location, hops_to, brokers, down, masks).routes(root, {})
-        if len(routes) + least_saving <= len(rows):
+        routes = None
+        if defaults := hops_to.pop(len(brokers), None):
+            shortened.add(location)
+            with_defaults.add(location)
+            if _has_common_exception(rows, branches, least_saving):
+                _add_defaults(hops_to, defaults, location, down)
+                routes = _BrokerTable(location, hops_to, brokers, down, masks).routes(root, {})
+        else:
+            routes = _BrokerTable(location, hops_to, brokers, down, masks).routes(root, {})
+        if routes is not None and len(routes) + least_saving <= len(rows):
             shortened.add(location)
         else:
-            routes = [ShortRoute(brokers[to], brokers[via], mask) for to, via, mask in rows]
+            routes = [ShortRoute(destinations[to], brokers[via], mask) for to, via, mask in rows]
         routes_at[location] = routes
     if not shortened:
         return None
-    tables = dict(_shared_tables(root, routes_at, shortened))
+    tables = dict(_shared_tables(root, routes_at, shortened, {leaf: brokers[leaf] for leaf in with_defaults}))
     tables.update((brokers[location], routes) for location, routes in routes_at.items() if routes)
     return tables
+
+
+def _branches(prefix: _Prefix) -> Iterator[frozenset[int]]:
+    """Yield the members of each pattern inside `prefix`."""
+    for narrower in prefix.narrower:
+        yield frozenset(narrower.members)
+        yield from _branches(narrower)
+
+
+def _has_common_exception(rows: Sequence[tuple[int, int, int]], branches: Sequence[frozenset[int]], least: int) -> bool:
+    """Return whether the exact routes of a leaf agree in some colour for most members of a pattern, and over `least`.
+
+    This tries only the first colour of each route.
+    """
+    alike: defaultdict[tuple[int, int], set[int]] = defaultdict(set)
+    for to, via, mask in rows:
+        alike[via, (mask & -mask).bit_length()].add(to)
+    for destinations in alike.values():
+        if len(destinations) > least:
+            covered = [members for members in branches if 2 * len(members & destinations) > len(members)]
+            if sum(map(len, covered)) > least:
+                return True
+    return False
+
+
+def _add_defaults(
+    hops_to: defaultdict[int, dict[int, int]], defaults: _Hops, location: int, down: Sequence[int]
+) -> None:
+    """Give each destination of the broker `location` the default next hops that its exact routes do not override."""
+    for to, failed in enumerate(down):
+        if to == location:
+            continue
+        hops = hops_to[to]
+        closed = reduce(or_, hops.values(), failed)
+        for via, colours in defaults.items():
+            if provided := colours & ~closed:
+                hops[via] = hops.get(via, 0) | provided
 
 
 def _rows_by_broker(table: RecoveryTable, masks: ColourMasks) -> Iterator[tuple[int, list[tuple[int, int, int]]]]:
@@ -204,17 +257,20 @@ class _BrokerTable:
 
 
 def _shared_tables(
-    prefix: _Prefix, routes_at: dict[int, list[ShortRoute]], shortened: set[int]
+    prefix: _Prefix, routes_at: dict[int, list[ShortRoute]], shortened: set[int], leaves: Mapping[int, str]
 ) -> Iterator[tuple[str, list[ShortRoute]]]:
     """Move the routes that all members of a pattern have out of `routes_at`, and yield them as that pattern's table.
 
-    The routes of one broker to one pattern have no colour in common, so the move changes no precedence.
+    The routes of one broker to one pattern have no colour in common, so the move changes no precedence. `leaves`
+    names the brokers with default routes. They also share their routes to each other, because none applies to itself.
     """
     if len(prefix.members) >= _LEAST_MATCHES and shortened.issuperset(prefix.members):
-        common = set.intersection(*(set(routes_at[member]) for member in prefix.members))
+        holders = Counter(route for member in prefix.members for route in routes_at[member])
+        siblings = {leaves[member] for member in prefix.members if member in leaves}
+        common = {route for route, count in holders.items() if count + (route.to in siblings) == len(prefix.members)}
         if common:
-            yield prefix.pattern, [route for route in routes_at[prefix.members[0]] if route in common]
+            yield prefix.pattern, [route for route in holders if route in common]
             for member in prefix.members:
                 routes_at[member] = [route for route in routes_at[member] if route not in common]
     for narrower in prefix.narrower:
-        yield from _shared_tables(narrower, routes_at, shortened)
+        yield from _shared_tables(narrower, routes_at, shortened, leaves)

@@ -19,9 +19,11 @@ from momlint.analysers.routed.overlay.ragged import ramp
 from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.arrow import INSTALL, why_no_parquet
 from momlint.analysers.routed.recovery.colours import FailedElements, PlannedColour
+from momlint.analysers.routed.recovery.parts import DEFAULT, VERSION_COLUMN
 from momlint.analysers.routed.recovery.quoting import broker_cell, cell_name, yaml_name
 from momlint.analysers.routed.recovery.shortening import ShortRoute, short_tables
 from momlint.base.errors import UsageError
+from momlint.base.progress import announce_step
 from momlint.base.writing import atomic_replacement
 from momlint.model.topology.resolution.recovery_patterns import ColourMasks
 from momlint.model.topology.spellings import scenario_key
@@ -65,6 +67,7 @@ def _pieces(table: RecoveryTable, by_exception: bool, most_rows: int, most_liste
     total = np.cumsum(written)
     first = 0
     while first < table.rows:
+        announce_step("writing route", first, table.rows)
         done = int(total[first - 1]) if first else 0
         last = int(np.searchsorted(total, done + most_listed, side="right"))
         last = min(max(last, first + 1), first + most_rows, table.rows)
@@ -129,6 +132,11 @@ def check_parquet(path: str) -> None:
         raise UsageError(f"{path} cannot be written: {reason}; {INSTALL}, or write .yaml or .csv")
 
 
+def _version_columns(table: RecoveryTable, brokers: Sequence[str]) -> list[str]:
+    """Return the column that marks a file with default routes. Any other file keeps version 1, which has none."""
+    return [VERSION_COLUMN] if (table.to == len(brokers)).any() else []
+
+
 def _write_csv(
     path: str, table: RecoveryTable, brokers: Sequence[str], colours: Sequence[str], by_exception: bool
 ) -> None:
@@ -139,9 +147,11 @@ def _write_csv(
     cells = [broker_cell(name) for name in brokers]
     if len(set(cells)) < len(cells):
         raise UsageError("two broker names differ only in quotes; rename one, or write .yaml or .parquet")
+    cells.append(DEFAULT)
+    version = _version_columns(table, brokers)
     with open(path, "w", encoding="utf-8", newline="") as stream:
         writer = csv.writer(stream, lineterminator="\n")
-        writer.writerow(["broker", "to", "via", "colours", *(["except"] if by_exception else [])])
+        writer.writerow(["broker", "to", "via", "colours", *(["except"] if by_exception else []), *version])
         for rows in _pieces(table, by_exception, _ROWS, _GROUP):
             listed, bounds = rows.listed.tolist(), rows.start.tolist()
             part = slice(rows.first, rows.first + rows.count)
@@ -160,6 +170,8 @@ def _write_csv(
                     record.append(cell)
                 else:
                     record += ["", cell] if inverted else [cell, ""]
+                if version:
+                    record.append("")
                 writer.writerow(record)
 
 
@@ -169,12 +181,14 @@ def _write_parquet(
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    broker_names, colour_names = pa.array(brokers, pa.string()), pa.array(colours, pa.string())
+    version = _version_columns(table, brokers)
+    broker_names = pa.array([*brokers, DEFAULT] if version else brokers, pa.string())
+    colour_names = pa.array(colours, pa.string())
     name_type, list_type = pa.dictionary(pa.int32(), pa.string()), pa.list_(pa.dictionary(pa.int32(), pa.string()))
     fields = [("broker", name_type), ("to", name_type), ("via", name_type), ("colours", list_type)]
     if by_exception:
         fields.append(("except", list_type))
-    schema = pa.schema(fields)
+    schema = pa.schema(fields + [(name, pa.string()) for name in version])
 
     def names_of(ids: NDArray[np.int32]) -> object:
         return pa.DictionaryArray.from_arrays(pa.array(ids, pa.int32()), broker_names)
@@ -196,6 +210,8 @@ def _write_parquet(
             columns.append(lists_of(rows, ~rows.inverted))
             if by_exception:
                 columns.append(lists_of(rows, rows.inverted))
+            if version:
+                columns.append(pa.nulls(rows.count, pa.string()))
             writer.write_table(pa.table(columns, schema=schema), row_group_size=max(rows.count, 1))
 
 

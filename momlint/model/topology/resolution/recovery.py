@@ -13,7 +13,6 @@ from momlint.findings import Draft, Place
 from momlint.model.topology.files import join
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolution.recovery_patterns import PatternRoute, expanded_rows
 from momlint.model.topology.resolution.route_patterns import BrokerPatterns, Precedence
 from momlint.model.topology.resolution.scenarios import Scenarios
 from momlint.model.topology.resolved import Colour, RecoveryRow
@@ -21,6 +20,7 @@ from momlint.model.topology.resolved_plans import PlanRecord
 from momlint.model.topology.validation.validate import CachedModels, Path
 
 if TYPE_CHECKING:
+    from momlint.model.topology.resolution.recovery_patterns import PatternRoute
     from momlint.model.topology.sections.failures_model import RecoveryRowEntry
 
 
@@ -59,12 +59,13 @@ class RecoveryResolver:
         self._scenarios = scenarios
         self._patterns = BrokerPatterns(context, brokers)
         self._pattern_routes: list[PatternRoute] = []
+        self._pattern_places: list[Place] = []
         #: Whether the topology has recovery routes but declares no colours.
         self.rows_without_colours = False
 
     def resolve(
         self, directories: Sequence[str], colours: Sequence[Colour]
-    ) -> tuple[list[RecoveryRow] | None, str | None]:
+    ) -> tuple[Sequence[RecoveryRow] | None, str | None]:
         """Return the inline recovery routes and the path of the recovery file. Either may be None.
 
         The routes are None if the topology has no inline routes. They are an empty list if none of them can be used.
@@ -113,7 +114,10 @@ class RecoveryResolver:
             rows = []
             self._context.incomplete.add("failures.recovery")
         elif self._pattern_routes:
-            rows += expanded_rows(self._pattern_routes, rows, colours)
+            from momlint.model.topology.resolution.recovery_patterns import PatternRows
+
+            brokers = len(self._brokers.declared)
+            return PatternRows(rows, self._pattern_routes, self._pattern_places, brokers, colours), None
         is_inline = first_section is not None and file is None
         if is_absent or not is_inline:
             return None, file
@@ -183,6 +187,9 @@ class RecoveryResolver:
         inverted: bool,
     ) -> None:
         """Keep a route with a pattern for expansion, or report why it is invalid."""
+        # Import lazily, because the expansion needs numpy.
+        from momlint.model.topology.resolution.recovery_patterns import PatternRoute
+
         destinations = self._brokers_named(entry.to, Place(place.document, (*place.path, "to"), "value"))
         via_place = Place(place.document, (*place.path, "via"), "value")
         via = None
@@ -198,7 +205,9 @@ class RecoveryResolver:
             self._context.incomplete.add("failures.recovery")
             return
         precedence = Precedence(self._patterns.pattern(entry.to), table_pattern)
-        self._pattern_routes.append(PatternRoute(place, precedence, locations, destinations, via, colours, inverted))
+        position = len(self._pattern_places)
+        self._pattern_places.append(place)
+        self._pattern_routes.append(PatternRoute(position, precedence, locations, destinations, via, colours, inverted))
 
     def _route_colours(self, names: Sequence[str], document: int, path: Path) -> tuple[int, ...]:
         """Return the distinct colours that a route names, and record the names that are unknown."""

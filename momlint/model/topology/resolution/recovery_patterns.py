@@ -15,10 +15,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cache
-from typing import NamedTuple
+from dataclasses import dataclass
+from functools import cache, cached_property
+from typing import NamedTuple, overload
 
+import numpy as np
+from numpy.typing import NDArray
+
+from momlint.base.progress import announce_step
 from momlint.findings import Place
+from momlint.model.topology.resolution.recovery_arrays import DIRECT, RouteArrays, Share, with_shares
 from momlint.model.topology.resolution.route_patterns import Precedence
 from momlint.model.topology.resolved import Colour, RecoveryRow
 
@@ -26,10 +32,11 @@ from momlint.model.topology.resolved import Colour, RecoveryRow
 class PatternRoute(NamedTuple):
     """A route as it is written, with the brokers that it stands for.
 
-    `via` is None if each destination is its own next hop. `colours` and `inverted` are as in `RecoveryRow`.
+    `position` identifies it in the expanded rows. `via` is None if each destination is its own next hop. `colours` and
+    `inverted` are as in `RecoveryRow`.
     """
 
-    place: Place
+    position: int
     precedence: Precedence
     locations: Sequence[int]
     destinations: Sequence[int]
@@ -67,59 +74,122 @@ class ColourMasks:
         return self._lists[mask]
 
 
-def expanded_rows(
-    routes: Sequence[PatternRoute], exact: Sequence[RecoveryRow], colours: Sequence[Colour]
-) -> list[RecoveryRow]:
-    """Return a row for each broker and destination of `routes`, without the colours that other routes win.
+@dataclass(frozen=True)
+class PatternRows(Sequence[RecoveryRow]):
+    """The `exact` rows of inline tables, followed by those of `routes`, whose positions are indices into `places`.
+
+    The routes are expanded on first use.
+    """
+
+    exact: Sequence[RecoveryRow]
+    routes: Sequence[PatternRoute]
+    places: Sequence[Place]
+    brokers: int
+    colours: Sequence[Colour]
+
+    @cached_property
+    def arrays(self) -> RouteArrays:
+        """Return all rows as arrays."""
+        return expanded_routes(self.routes, RouteArrays.of(self.exact), self.brokers, self.colours)
+
+    def __len__(self) -> int:
+        return self.arrays.to.size
+
+    @overload
+    def __getitem__(self, index: int) -> RecoveryRow: ...
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[RecoveryRow]: ...
+    def __getitem__(self, index: int | slice) -> RecoveryRow | Sequence[RecoveryRow]:
+        if isinstance(index, slice):
+            return [self[row] for row in range(len(self))[index]]
+        row = range(len(self))[index]
+        if row < len(self.exact):
+            return self.exact[row]
+        arrays, sets = self.arrays, self.arrays.colours
+        return RecoveryRow(
+            place=self.places[arrays.position[row]],
+            location=int(arrays.broker[row]),
+            destination=int(arrays.to[row]),
+            via=int(arrays.via[row]),
+            colours=tuple(sets.listed[sets.start[row] : sets.start[row + 1]].tolist()),
+            inverted=bool(sets.inverted[row]),
+            is_shared=True,
+        )
+
+
+def expanded_routes(
+    routes: Sequence[PatternRoute], exact: RouteArrays, brokers: int, colours: Sequence[Colour]
+) -> RouteArrays:
+    """Add a row for each broker and destination of `routes` to `exact`, without the colours that other routes win.
 
     `exact` holds the routes without patterns, which override all of `routes`.
     """
-    expansion = _Expansion(routes, exact, colours)
-    numbers_at: defaultdict[int, list[int]] = defaultdict(list)
-    for number, route in enumerate(routes):
-        for location in route.locations:
-            # In a table for "*", the hub does not forward to itself.
-            if not (route.precedence.table and route.via == location):
-                numbers_at[location].append(number)
-    return [row for location, numbers in numbers_at.items() for row in expansion.rows_at(location, numbers)]
+    return with_shares(exact, _Ranking(routes, len(colours)).shares_by_broker(), brokers, colours)
 
 
-class _Expansion:
+#: The ``to`` of a route: a pattern, or the brokers of an exact name.
+_Target = str | tuple[int, ...]
+
+
+class _Ranking:
     """Divides the colours of each broker and destination among the routes, which it knows by their index."""
 
-    def __init__(self, routes: Sequence[PatternRoute], exact: Sequence[RecoveryRow], colours: Sequence[Colour]) -> None:
+    def __init__(self, routes: Sequence[PatternRoute], colours: int) -> None:
         self._routes = routes
-        self._masks = ColourMasks(len(colours))
+        self._masks = ColourMasks(colours)
         self._applies = [self._masks.mask(route.colours, route.inverted) for route in routes]
+        self._breadths = [route.precedence.breadth() for route in routes]
         self._overrides = cache(Precedence.overrides)
-        self._down: defaultdict[int, int] = defaultdict(int)
-        for number, colour in enumerate(colours):
-            for broker in colour.failed_brokers:
-                self._down[broker] |= 1 << number
-        self._taken: defaultdict[tuple[int, int], int] = defaultdict(int)
-        for row in exact:
-            self._taken[row.location, row.destination] |= self._masks.mask(row.colours, row.inverted)
+        self._targets: list[_Target] = [route.precedence.destination or tuple(route.destinations) for route in routes]
+        self._matches = {target: route.destinations for target, route in zip(self._targets, routes, strict=True)}
 
-    def rows_at(self, location: int, numbers: Sequence[int]) -> Iterator[RecoveryRow]:
-        """Yield the rows of one broker. The rows for each destination are in file order."""
-        rivals_for: defaultdict[int, list[int]] = defaultdict(list)
-        for number in sorted(numbers, key=lambda number: self._routes[number].precedence.breadth()):
-            for destination in self._routes[number].destinations:
-                rivals_for[destination].append(number)
-        rivals_for.pop(location, None)
-        # Most destinations have the same rivals as many others.
-        shares_of = cache(self._shares)
-        for destination, rivals in sorted(rivals_for.items()):
-            closed = self._down[location] | self._down[destination] | self._taken.get((location, destination), 0)
-            served: defaultdict[int, int] = defaultdict(int)
-            for number, share in shares_of(tuple(rivals)):
-                route = self._routes[number]
-                via = destination if route.via is None else route.via
-                # Two patterns that agree on the next hop do not conflict.
-                if won := share & ~closed & ~served[via]:
-                    served[via] |= won
-                    listed, inverted = self._masks.listed(won)
-                    yield RecoveryRow(route.place, location, destination, via, listed, inverted, is_shared=True)
+    def shares_by_broker(self) -> Iterator[tuple[int, list[Share]]]:
+        """Yield each broker with its shares. Those for one destination are in file order."""
+        numbers_at: defaultdict[int, list[int]] = defaultdict(list)
+        for number, route in enumerate(self._routes):
+            for location in route.locations:
+                # In a table for "*", the hub does not forward to itself.
+                if not (route.precedence.table and route.via == location):
+                    numbers_at[location].append(number)
+        groups_of = cache(self._groups)
+        for index, (location, numbers) in enumerate(numbers_at.items()):
+            announce_step("expanding table", index, len(numbers_at))
+            numbers_for: defaultdict[_Target, list[int]] = defaultdict(list)
+            for number in numbers:
+                numbers_for[self._targets[number]].append(number)
+            hops = {self._routes[number].via for number in numbers}
+            # A named next hop agrees with a direct route for one destination, which therefore gets its own group.
+            alone = frozenset(hops if None in hops else ())
+            shares: list[Share] = []
+            for targets, destinations in groups_of(frozenset(numbers_for), alone):
+                rivals = [number for target in targets for number in numbers_for[target]]
+                shares += self._won(sorted(rivals, key=self._breadths.__getitem__), destinations)
+            yield location, shares
+
+    def _groups(
+        self, targets: frozenset[_Target], alone: frozenset[int | None]
+    ) -> list[tuple[tuple[_Target, ...], NDArray[np.int32]]]:
+        """Group the destinations by the targets that match them. Those in `alone` share no group."""
+        matching: defaultdict[int, list[_Target]] = defaultdict(list)
+        for target in targets:
+            for destination in self._matches[target]:
+                matching[destination].append(target)
+        groups: defaultdict[tuple[tuple[_Target, ...], int | None], list[int]] = defaultdict(list)
+        for destination, matched in matching.items():
+            groups[tuple(matched), destination if destination in alone else None].append(destination)
+        return [(matched, np.array(members, np.int32)) for (matched, _), members in groups.items()]
+
+    def _won(self, rivals: Sequence[int], destinations: NDArray[np.int32]) -> Iterator[Share]:
+        """Yield the shares of the `rivals` for one group of destinations."""
+        served: defaultdict[int, int] = defaultdict(int)
+        for number, share in self._shares(rivals):
+            route = self._routes[number]
+            hop = int(destinations[0]) if route.via is None else route.via
+            # Two patterns that agree on the next hop do not conflict.
+            if won := share & ~served[hop]:
+                served[hop] |= won
+                via = DIRECT if route.via is None else route.via
+                yield Share(route.position, destinations, via, *self._masks.listed(won))
 
     def _shares(self, rivals: Sequence[int]) -> list[tuple[int, int]]:
         """Return each of the `rivals`, which are sorted by breadth, with the colours in which none overrides it."""

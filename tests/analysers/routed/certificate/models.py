@@ -291,7 +291,7 @@ def _subsets(elements: range, most: int) -> list[tuple[int, ...]]:
     return [some for size in range(most + 1) for some in itertools.combinations(elements, size)]
 
 
-def random_model(seed: int, most: int = 7, *, static: bool = False) -> Model:
+def random_model(seed: int, most: int = 7, *, static: bool = False, leaves: bool = False) -> Model:
     """Generate a random topology. About half have wrong entries. `static` adds static routes to computed ones."""
     rng = random.Random(seed)
     n = rng.randint(2, most)
@@ -305,7 +305,9 @@ def random_model(seed: int, most: int = 7, *, static: bool = False) -> Model:
     if rng.random() < 0.3:
         two_way = [index for index, link in enumerate(links) if not link[3]]
         model.cost_back = {index: rng.choice(COSTS) for index in two_way if rng.random() < 0.5}
-    if rng.random() < 0.3:
+    if leaves:
+        model.stubs = set(range(rng.randint(n // 2, n - 1), n))
+    elif rng.random() < 0.3:
         model.stubs = set(rng.sample(range(n), rng.randint(1, 2)))
     if rng.random() < 0.75:
         model.colours = [_failure(rng, n, len(links)) for _ in range(rng.randint(1, 5))]
@@ -457,7 +459,7 @@ def is_true(model: Model, data: Mapping[str, Any]) -> bool:
             return False
         levels = [2] * model.n
         if not all(
-            _holds(model, unit, state, distances[state], levels, computed=True)
+            _holds(model, unit, state, _covered(model, data, distances[state]), levels, computed=True)
             for state in range(len(intact))
             if measured[state]
         ):
@@ -467,7 +469,7 @@ def is_true(model: Model, data: Mapping[str, Any]) -> bool:
         if len(levels) != model.n or max(levels) > 2 or not _differs_only(data["walks"], followed):
             return False
         if not all(
-            _holds(model, unit, state, walks[state], levels, computed=False)
+            _holds(model, unit, state, _covered(model, data, walks[state]), levels, computed=False)
             for state in range(len(intact))
             if followed[state]
         ):
@@ -478,6 +480,17 @@ def is_true(model: Model, data: Mapping[str, Any]) -> bool:
     sizes |= {"promised": intact[len(model.colours) :].count(False), "pairs": len(model.needed)}
     claims = data["claims"]
     return all(name in claims and claims[name] == value for name, value in {**sizes, **cut}.items())
+
+
+def _covered(
+    model: Model, data: Mapping[str, Any], potential: dict[tuple[int, int], int]
+) -> dict[tuple[int, int], int]:
+    """Return the potentials that a record makes claims about. The others must be `NONE`."""
+    if "leaves" not in data:
+        return potential
+    omitted = {(d, s) for d, s in potential if s in model.stubs and d != s} - model.needed
+    assert all(potential[pair] == NONE for pair in omitted)
+    return {pair: value for pair, value in potential.items() if pair not in omitted}
 
 
 def _differs_only(data: Mapping[str, str], where: list[bool]) -> bool:

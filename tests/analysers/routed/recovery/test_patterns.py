@@ -194,12 +194,12 @@ def test_a_mistake_is_reported_at_its_pattern(old: str, new: str, expected: tupl
     assert expected in findings(STAR.replace(old, new))
 
 
-def test_a_table_file_takes_no_patterns() -> None:
-    Path("t.csv").write_text("broker,to,via,colours\ns-1,*,hub,green\n")
+def test_a_table_file_takes_no_prefix_patterns() -> None:
+    Path("t.csv").write_text("broker,to,via,colours\ns-1,s-*,hub,green\n")
     FILE.write_text(STAR[: STAR.index("  recovery:")] + "  recovery: {file: t.csv}\n")
     (finding,) = momlint.check(FILE, engine="graph").findings
     assert finding.code == "MOM104"
-    assert "takes no patterns" in finding.help
+    assert "the only pattern" in finding.help
 
 
 def test_a_plan_for_stores_is_short_and_proved(capsys: pytest.CaptureFixture[str]) -> None:
