@@ -128,12 +128,17 @@ class RoutedAnalysis:
         self._silent: set[str] = set()
         needs = Needs.of(len(topology.brokers), topology.topics)
         implied: tuple[FailedElements, ...] = ()
-        unchecked_failures = 0
+        unchecked_failures, has_failover_cuts = 0, False
         if topology.colours_declared or topology.tolerate is not None:
             from momlint.analysers.routed.recovery.implied import failover_failures, implied_failures, selects_failures
 
             is_selective = selects_failures(topology)
-            implied, unchecked_failures = failover_failures(topology) if is_selective else implied_failures(topology)
+            listed = failover_failures(topology) if is_selective else implied_failures(topology)
+            if has_failover_cuts := is_selective and listed.beyond > 0:
+                from momlint.analysers.routed.failover_cuts import with_failover_cuts
+
+                listed = with_failover_cuts(topology, listed)
+            implied, unchecked_failures = listed
         routed = None
         if len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph"):
             routed = _budget_destinations(topology)
@@ -143,6 +148,7 @@ class RoutedAnalysis:
             subject = phrase("whether-survives-failures", count=unchecked_failures)
             ask.leave_too_many(subject, _needing_each_failure(topology))
         self.context = CheckContext(topology, overlay, ask, entries, needs)
+        self.context.has_failover_cuts = has_failover_cuts
         if (report := self.context.block_report) is not None:
             ask.undecided += [(phrase("whether-routes-deliver"), reason) for reason in report.lost]
         if request.protocol and request.selects(SETTLES):

@@ -50,7 +50,7 @@ def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
     topology = context.topology
     if _computes_next_hops(context) or topology.takeover or topology.unprotected:
         yield Trusted.PATHS
-    if topology.tolerate is not None and context.keeps:
+    if topology.tolerate is not None and (context.keeps or context.has_failover_cuts):
         yield Trusted.SELECTED_FAILURES
 
 

@@ -50,6 +50,8 @@ class CheckContext(EngineResults):
         self.settling: ConvergenceCheck | None = None
         #: The highest latency that MOM308 has found for a route with a budget.
         self.slowest_uplink_ms = 0.0
+        #: Whether the graph engine has selected the links that fail together with a failover.
+        self.has_failover_cuts = False
 
     @cached_property
     def needs_each_uplink(self) -> bool:

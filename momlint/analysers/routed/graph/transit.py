@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from momlint.analysers.routed.graph.candidates import Candidates, Numbers
+from momlint.analysers.routed.overlay.arcs import with_arcs
 from momlint.analysers.routed.overlay.cuts import forest, strong_parts
 from momlint.analysers.routed.overlay.elements import Elements
 
@@ -101,15 +102,12 @@ def _core_overlay(overlay: Overlay, is_core: NDArray[np.bool_]) -> Overlay:
     lasts = _gateways(is_core, overlay.pair_dest, head, tail)
     sources, dests = np.repeat(firsts, lasts.size), np.tile(lasts, firsts.size)
     index = np.cumsum(is_core, dtype=np.int32) - 1
-    is_inner = is_core[tail] & is_core[head]
+    inner = with_arcs(overlay.without_routes(), is_core[tail] & is_core[head])
     return replace(
-        overlay.without_routes(),
+        inner,
         n=int(np.count_nonzero(is_core)),
-        arc_tail=index[tail[is_inner]],
-        arc_head=index[head[is_inner]],
-        arc_cost=overlay.arc_cost[is_inner],
-        arc_latency=overlay.arc_latency[is_inner],
-        arc_link=overlay.arc_link[is_inner],
+        arc_tail=index[inner.arc_tail],
+        arc_head=index[inner.arc_head],
         failed_broker=overlay.failed_broker[:, is_core],
         pair_source=sources[sources != dests],
         pair_dest=dests[sources != dests],

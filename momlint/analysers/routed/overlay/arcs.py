@@ -7,7 +7,7 @@ counts the brokers, A the arcs and K the given colours. `separated` and `unconne
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -31,6 +31,12 @@ def live_arcs(overlay: Overlay, colour: int) -> NDArray[np.bool_]:
     """Return a mask (bool[A]) of the directed links that work in a colour, with both brokers up."""
     live: NDArray[np.bool_] = ~dead_arcs(overlay, np.array([colour]))[0]
     return live
+
+
+def with_arcs(overlay: Overlay, kept: NDArray[np.bool_]) -> Overlay:
+    """Return a shallow copy that has only some arcs. Its next hops do not change."""
+    names = ("arc_tail", "arc_head", "arc_cost", "arc_latency", "arc_link")
+    return replace(overlay, **{name: getattr(overlay, name)[kept] for name in names})
 
 
 def dead_arcs(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.bool_]:

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 import numpy as np
 
-from momlint.analysers.routed.overlay.arcs import is_two_way
+from momlint.analysers.routed.overlay.arcs import is_two_way, with_arcs
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.keys import Packing
 from momlint.analysers.routed.overlay.ragged import distinct
@@ -274,16 +274,11 @@ def _uses_leaf_witnesses(overlay: Overlay, colours: int, pairs: int) -> bool:
 def _core(overlay: Overlay) -> Overlay:
     """Return the routing model with only the links between transit brokers."""
     assert overlay.transit is not None
-    return _with_arcs(overlay, overlay.transit[overlay.arc_tail] & overlay.transit[overlay.arc_head])
+    return with_arcs(overlay, overlay.transit[overlay.arc_tail] & overlay.transit[overlay.arc_head])
 
 
 def _without_one_way_links(overlay: Overlay) -> Overlay:
-    return _with_arcs(overlay, np.bincount(overlay.arc_link)[overlay.arc_link] == 2)  # a two-way link has two arcs
-
-
-def _with_arcs(overlay: Overlay, kept: NDArray[np.bool_]) -> Overlay:
-    names = ("arc_tail", "arc_head", "arc_cost", "arc_latency", "arc_link")
-    return replace(overlay, **{name: getattr(overlay, name)[kept] for name in names})
+    return with_arcs(overlay, np.bincount(overlay.arc_link)[overlay.arc_link] == 2)  # a two-way link has two arcs
 
 
 def _is_split(part: NDArray[np.int64], up: NDArray[np.bool_]) -> bool:

@@ -1,0 +1,138 @@
+"""Compare whole checks of combined failures among non-transit brokers with brute force."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import replace
+from itertools import product
+from random import Random
+
+import pytest
+
+from momlint import check_text
+from momlint.analysers.routed import failover_cuts
+from momlint.analysers.routed.graph.gateways import GatewayCuts
+from momlint.analysers.routed.recovery import implied
+from tests.analysers.routed.budgets.walker import scenarios
+from tests.analysers.unprotected.checking import checked
+from tests.support.budget import ALL
+
+HUBS, LEAVES = ["h0", "h1", "h2", "h3"], ["x0", "x1", "x2"]
+SHOPS = """\
+momlint: 1
+brokers:
+  "centre-{c}": {for_each: {c: [a, b]}}
+  "hub-{h}": {for_each: {h: 1..3}}
+  "shop-{n}": {for_each: {n: 01..20}, transit: false}
+links:
+  - [centre-a, "hub-*"]
+  - [centre-b, "hub-*"]
+  - ["shop-*", "hub-*"]
+topics:
+  sales: {publishers: ["shop-*"], subscribers: [centre-a]}
+failures:
+  tolerate: {links: 1, brokers: 1, among: ["centre-*", "hub-*"]}
+  takeover: {centre-a: centre-b}
+"""
+
+
+def random_estate(rng, *, has_static_row):
+    """Return hubs and leaves with a colour, takeover and a budget that no path exceeds."""
+    names = HUBS + LEAVES
+    ends = [*zip(HUBS, HUBS[1:] + HUBS[:1], strict=True), *(rng.sample(names, 2) for _ in range(rng.randint(0, 3)))]
+    ends += [(leaf, hub) for leaf in LEAVES for hub in rng.sample(HUBS, rng.choice([2, 3, 3]))]
+    rng.shuffle(ends)
+    topics = {}
+    for name in "tuv":
+        publisher, subscriber = rng.sample(names, 2)
+        topics[name] = {"publishers": [publisher], "subscribers": [subscriber]}
+    topics["t"]["max_hops"] = len(names)
+    moving = topics["u"][rng.choice(["publishers", "subscribers"])][0]
+    others = [name for name in names if name != moving]
+    together = {"links": 1, "brokers": 1, "among": [moving, *rng.sample(others, 2)]}
+    alternative = rng.choice([{"links": 1}, {"links": 2}, {"brokers": 2}, {"links": 1, "sites": 1}])
+    failures = {
+        "tolerate": [together, alternative],
+        "takeover": {moving: rng.sample(others, rng.randint(1, 2))},
+        "colours": {"red": [rng.choice(["l0", moving])]},
+        "unprotected": rng.sample(names, rng.choice([0, 0, 1, 2])),
+    }
+    # This row leads straight to its destination, so it loses no message that has a path.
+    at, via = next(pair for pair in ends if topics["v"]["subscribers"][0] in pair)
+    return {
+        "momlint": 1,
+        "brokers": {name: {"transit": name in HUBS, "site": rng.choice("xyz")} for name in names},
+        "links": [{"id": f"l{number}", "between": list(pair)} for number, pair in enumerate(ends)],
+        "topics": topics,
+        "routing": {"static_rows": "withdraw", "tables": {at: {via: [via]}}} if has_static_row else {},
+        "failures": failures,
+    }
+
+
+def disconnected(topology):
+    """Return each topic that loses its path, with MOM409 if a client has moved, and otherwise with MOM502."""
+    failures, found = topology["failures"], set()
+    links_of = defaultdict(list)
+    for link in topology["links"]:
+        for tail, head in (link["between"], link["between"][::-1]):
+            links_of[tail].append((link["id"], head))
+    for failed, (name, topic) in product(scenarios(topology), topology["topics"].items()):
+        homes, servers = [*topic["publishers"], *topic["subscribers"]], []
+        for home in homes:
+            servers += [broker for broker in (home, *failures["takeover"].get(home, ())) if broker not in failed][:1]
+        if len(servers) < 2 or any({*end} <= {*failures["unprotected"]} for end in zip(homes, servers, strict=True)):
+            continue
+        reached = servers[:1]
+        for broker in reached:
+            if broker == servers[0] or broker in HUBS:
+                reached.extend({head for link, head in links_of[broker] if link not in failed} - failed - {*reached})
+        if servers[1] not in reached:
+            found.add((name, "MOM502" if servers == homes else "MOM409"))
+    return found
+
+
+@pytest.mark.slow
+def test_checks_agree_with_brute_force(monkeypatch):
+    def too_many(topology):
+        return implied.implied_failures(replace(topology, tolerate=None))._replace(beyond=1)
+
+    def recording(owner, name):
+        original, seeds = getattr(owner, name), set()
+        monkeypatch.setattr(owner, name, lambda *arguments: seeds.add(seed) or original(*arguments))
+        return seeds
+
+    monkeypatch.setattr(implied, "failover_failures", too_many)
+    with_gateways, with_failover = recording(GatewayCuts, "start"), recording(failover_cuts, "with_failover_cuts")
+    count, codes = 2_500 if ALL else 30, Counter()
+    for seed in range(count):
+        topology = random_estate(Random(seed), has_static_row=seed % 5 == 0)
+        results = checked(topology, "graph" if seed % 11 else "auto").proof.requirements
+        expected = disconnected(topology)
+        assert not any(result.undecided for result in results), seed
+        assert {(result.topic, code) for result in results for code in result.violated} == expected, seed
+        codes.update({code for _, code in expected} or {"sound"})
+    assert min(len(with_gateways), len(with_failover)) >= count * 0.8
+    assert codes.keys() == {"sound", "MOM409", "MOM502"}
+
+
+@pytest.mark.slow
+def test_failover_is_decided_without_a_list_of_all_failures(monkeypatch):
+    listing = implied.implied_failures
+    monkeypatch.setattr(implied, "implied_failures", lambda topology: listing(topology, most=10))
+    faulty = SHOPS.replace('[centre-b, "hub-*"]', "[centre-b, hub-1]\n  - [centre-b, centre-a]")
+    assert not check_text(SHOPS).findings
+    (finding,) = check_text(faulty).findings
+    assert (finding.code, finding.witness.cut) == ("MOM409", ("centre-b--hub-1", "centre-a"))
+    monkeypatch.setattr(failover_cuts, "MAX_CUTS", 0)
+    assert [finding.code for finding in check_text(faulty).findings] == ["MOM901"]
+
+
+def test_a_leaf_is_no_spare_path_for_an_unprotected_hub():
+    topology = {
+        "momlint": 1,
+        "brokers": {"centre": {}, "hub": {}, "shop": {"transit": False}},
+        "links": [["centre", "hub"], ["shop", "hub"], ["shop", "centre"]],
+        "topics": {"stock": {"publishers": ["hub"], "subscribers": ["centre"]}},
+        "failures": {"tolerate": {"links": 1}, "unprotected": ["hub"]},
+    }
+    assert "MOM205" not in {finding.code for finding in checked(topology, "graph").findings}
