@@ -162,6 +162,8 @@ def length_of(arcs: Iterable[Arc], measure: Measure) -> int:
 
 def first_path(choices: Choices) -> tuple[Arc, ...] | None:
     """Return the shortest path on which each tie goes to the first broker, as in the overlay. None means no path."""
+    if choices.path is not None:
+        return choices.path
     arcs, broker = [], choices.source
     while broker != choices.dest:
         if not choices.steps[broker]:

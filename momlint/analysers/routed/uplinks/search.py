@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Budget, Failed, Measure
+from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, Failed, Measure
 from momlint.analysers.routed.uplinks.network import Attachment, UplinkNetwork, UplinkPath, first_path, length_of
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.takeover import Role
@@ -70,11 +70,23 @@ class _Side(NamedTuple):
     linked_edge: int
 
 
-class _Crossing(NamedTuple):
-    """The shortest paths between two hubs in some scenarios."""
+class _Crossing:
+    """The shortest paths between two hubs in some `scenarios`. `first` is their `first_path`."""
 
-    choices: Choices
-    scenarios: list[Scenario]
+    def __init__(self, choices: Choices) -> None:
+        self._choices = choices
+        self.first = first_path(choices)
+        self.scenarios: list[Scenario] = []
+        self._measured: dict[Measure, list[tuple[bool, tuple[Arc, ...], int]]] = {}
+
+    def measured(self, measure: Measure) -> list[tuple[bool, tuple[Arc, ...], int]]:
+        """Return the first and the longest path, each as `Record.any_tie`, its arcs and its length."""
+        if measure not in self._measured:
+            self._measured[measure] = []
+            for any_tie, arcs in ((False, self.first), (True, self._choices.longest_path(measure))):
+                if arcs is not None:
+                    self._measured[measure].append((any_tie, arcs, length_of(arcs, measure)))
+        return self._measured[measure]
 
 
 class UplinkSearch:
@@ -151,7 +163,9 @@ class UplinkSearch:
                 links, brokers = scenario.failed
                 if needed.links <= links and needed.brokers <= brokers and brokers.isdisjoint((start.hub, end.hub)):
                     choices = self._network.crossings(start.hub, end.hub, scenario.failed)
-                    crossings.setdefault(id(choices), _Crossing(choices, [])).scenarios.append(scenario)
+                    if id(choices) not in crossings:
+                        crossings[id(choices)] = _Crossing(choices)
+                    crossings[id(choices)].scenarios.append(scenario)
             self._known[key] = list(crossings.values())
         return self._known[key]
 
@@ -169,10 +183,10 @@ class UplinkSearch:
         self, crossings: Sequence[_Crossing], firsts: Sequence[Attachment], lasts: Sequence[Attachment]
     ) -> Iterator[Example]:
         """Yield messages that are lost although other uplinks would deliver them."""
-        for choices, scenarios in crossings:
-            if first_path(choices) is not None:
+        for crossing in crossings:
+            if crossing.first is not None:
                 continue
-            for scenario in scenarios:
+            for scenario in crossing.scenarios:
                 failed = scenario.failed
                 ends = self._distinct(firsts, "publishers", failed), self._distinct(lasts, "subscribers", failed)
                 for first, last in product(*ends):
@@ -195,26 +209,29 @@ class UplinkSearch:
         measure = budget.measure
         firsts = sorted(firsts, key=lambda end: -self._model.start(measure, end.broker) - length_of(end.arcs, measure))
         lasts = sorted(lasts, key=lambda end: -length_of(end.arcs, measure))
-        for (choices, scenarios), any_tie in product(crossings, (False, True)):
-            arcs = choices.longest_path(measure) if any_tie else first_path(choices)
-            if arcs is None:
-                continue
-            bound = self._network.length(UplinkPath(firsts[0], lasts[0], arcs), measure)
-            for scenario in scenarios:
-                limit = budget.failure if any(scenario.failed) else budget.normal
-                if limit is None:
+        at_ends = self._network.length(UplinkPath(firsts[0], lasts[0], ()), measure)
+        limits = [limit for limit in {budget.normal, budget.failure} if limit is not None]
+        records = [Record(budget, limit, any_tie) for limit, any_tie in product(limits, (False, True))]
+        lowest = min(map(self._length, records), default=-1)
+        for crossing in crossings:
+            for any_tie, arcs, length in crossing.measured(measure):
+                if at_ends + length <= lowest:
                     continue
-                record = Record(budget, limit, any_tie)
-                if self._beats(record, bound):
+                for scenario in crossing.scenarios:
+                    limit = budget.failure if any(scenario.failed) else budget.normal
+                    if limit is None or at_ends + length <= self._length(record := Record(budget, limit, any_tie)):
+                        continue
                     for ends in product(_first_two(firsts, scenario.failed), _first_two(lasts, scenario.failed)):
                         self._offer(record, UplinkPath(*ends, arcs), scenario, measure)
 
-    def _beats(self, record: Record, length: int) -> bool:
-        return record not in self._results.longest or length > self._results.longest[record].length
+    def _length(self, record: Record) -> int:
+        """Return the length of the longest path so far, or -1."""
+        example = self._results.longest.get(record)
+        return -1 if example is None else example.length
 
     def _offer(self, record: Record, path: UplinkPath, scenario: Scenario, measure: Measure) -> None:
         length = self._network.length(path, measure)
-        if path.first.broker != path.last.broker and self._beats(record, length):
+        if path.first.broker != path.last.broker and length > self._length(record):
             self._results.longest[record] = Example(path, scenario, length)
 
 
