@@ -493,6 +493,12 @@ def why_schema() -> dict[str, Any]:
             "holds": {**BOOLEAN, "description": "Whether a routed message arrives within its budgets."},
             "latency_ms": {"type": "number"},
             "exceeds": _overruns(),
+            "over_budget_in": {
+                **object_of({"failed": TEXTS, "exceeds": _overruns()}, {"colour": TEXT}),
+                "description": "Another scenario, in which the route exceeds a budget.",
+            },
+            "unmeasured": {**BOOLEAN, "description": "The tolerated failures were too many to measure the route."},
+            "default_outage": {**BOOLEAN, "description": "No scenario was selected, and the first one has failures."},
             "budget_lines": {**lines, "description": "The links without each of which the route exceeds a budget."},
         },
     )

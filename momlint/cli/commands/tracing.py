@@ -52,6 +52,7 @@ def trace(
     format: TextOrJson = "text",
     colour: Colour = None,
     topology: TopologyName = None,
+    verbose: Annotated[bool, typer.Option("--verbose", help="List every subscriber of a routed topic.")] = False,
 ) -> None:
     """Show the path of a message, hop by hop.
 
@@ -77,7 +78,7 @@ def trace(
         message=message,
         fail=fail or (),
     )
-    raise typer.Exit(run_trace(arguments))
+    raise typer.Exit(run_trace(arguments, is_verbose=verbose))
 
 
 @help_layout("source", "dest", "topic", "fail", "colour", "topology")

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING
+import shlex
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.routed.overlay.build import build, build_overlay
+from momlint.analysers.routed.recovery.colours import FailedElements
+from momlint.analysers.routed.walk_ends import describe_scenario
+from momlint.analysers.routed.why.question import overlay_towards
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.cli import topologies
@@ -16,17 +19,42 @@ if TYPE_CHECKING:
     from momlint.model.topology import Topology
 
 
-def failed_names(topology: Topology, arguments: QueryArguments) -> Sequence[str]:
-    """Return the names of ``--fail``, or the group that ``--scenario`` names."""
+class RoutedScenario(NamedTuple):
+    """The scenario of a query, which is a `colour` of the `overlay`. `failed` holds the names that select it."""
+
+    overlay: Overlay
+    colour: int
+    failed: Sequence[str]
+    #: The end of the answer's title, the lines below that title, and the same facts for JSON.
+    when: str
+    notes: list[str]
+    data: dict[str, object]
+
+
+def selected_scenario(topology: Topology, arguments: QueryArguments, subscribers: Iterable[int]) -> RoutedScenario:
+    """Return the scenario of a query. Its overlay has next hops towards the brokers that may serve `subscribers`."""
     groups = {group.name for group in topology.groups} - {colour.name for colour in topology.colours}
-    return [arguments.colour] if arguments.colour in groups else arguments.fail
+    fail = [arguments.colour] if arguments.colour in groups else arguments.fail
+    colour, beyond = _colour_of_failure(topology, fail) if fail else (topologies.colour(topology, arguments.colour), [])
+    overlay = overlay_towards(topology, subscribers, beyond)
+    when = describe_scenario(topology, colour) or (f" ({joined(fail)} failed)" if fail else "")
+    scenario = RoutedScenario(overlay, colour, fail, when, notes=[], data={})
+    if topology.colours_declared and colour < len(topology.colours):
+        scenario.data["colour"] = topology.colours[colour].name
+        if not fail and arguments.colour is None and topology.colours[colour].has_failures:
+            scenario.data["default_outage"] = True
+            scenario.notes.append(_default_outage_note(topology))
+    return scenario
 
 
-def selected_scenario(topology: Topology, colour: str | None, fail: Sequence[str]) -> tuple[Overlay, int]:
-    """Return the overlay and the index of the scenario in which `fail` is down, or else of the declared `colour`."""
-    if not fail:
-        scenario = topologies.colour(topology, colour)
-        return build_overlay(topology), scenario
+def _default_outage_note(topology: Topology) -> str:
+    normal = next((colour.name for colour in topology.colours if not (colour.has_failures or colour.incomplete)), None)
+    advice = "put a scenario without failures first" if normal is None else f"pass `--scenario {shlex.quote(normal)}`"
+    return f"The default is the first scenario, which is an outage. For normal operation, {advice}."
+
+
+def _colour_of_failure(topology: Topology, fail: Sequence[str]) -> tuple[int, list[FailedElements]]:
+    """Return the colour in which `fail` is down, and the failure to add if the topology does not declare it."""
     names = [*(broker.id for broker in topology.brokers), *(link.id for link in topology.links)]
     names += (group.name for group in topology.groups)
     fail = [name if name in names else _broker_name(topology, name) for name in fail]
@@ -44,10 +72,10 @@ def selected_scenario(topology: Topology, colour: str | None, fail: Sequence[str
             tuple(declared.failed_links),
             tuple(declared.failed_brokers),
         ) == (links, brokers):
-            return build_overlay(topology), number
+            return number, []
     if topology.recovery_rows is not None:
         raise UsageError(f"--fail: the recovery tables have no scenario for the failure of {joined(fail)}")
-    return build(topology, beyond=[(links, brokers)])[0], max(1, len(topology.colours))
+    return max(1, len(topology.colours)), [FailedElements(links, brokers)]
 
 
 def _broker_name(topology: Topology, name: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import arrow, counted, joined
+from momlint.base.phrasing import arrow, counted
 from momlint.cli import exits, topologies
 from momlint.cli.console import columns
 from momlint.cli.queries.query import FlowQuery, QueryArguments
@@ -20,7 +20,7 @@ _ROW_SHOWN = 60
 _LEAST_SHOWN = 12
 
 
-def trace(arguments: QueryArguments) -> int:
+def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
     """Print the path of a message. Return the exit code."""
     query = FlowQuery(arguments)
     arguments = query.arguments
@@ -33,18 +33,17 @@ def trace(arguments: QueryArguments) -> int:
 
         return bridged.trace(query)
     from momlint.analysers.routed.overlay.following import walk
-    from momlint.analysers.routed.walk_ends import describe_moves, describe_scenario, end_of, have_failed, served_ends
-    from momlint.cli.queries.routed_failures import failed_names, selected_scenario
+    from momlint.analysers.routed.walk_ends import describe_moves, end_of, have_failed, served_ends
+    from momlint.cli.queries.routed_failures import selected_scenario
+    from momlint.cli.queries.topic_paths import subscribers_of, trace_topic
     from momlint.cli.queries.uplinks import UplinkAnswer, UplinkQueries
 
     topology, start, goal = query.topology, query.start, query.goal
     if goal is None:
-        return _trace_topic(query)
-    fail = failed_names(topology, arguments)
-    overlay, scenario = selected_scenario(topology, arguments.colour, fail)
-    when = describe_scenario(topology, scenario) or (f" ({joined(fail)} failed)" if fail else "")
-    lines = [f"{topologies.title(topology.name)}: a message from {arguments.source} to {arguments.dest}{when}"]
-    if arguments.topic is not None and goal not in _subscribers(topology, arguments.topic):
+        return trace_topic(query, is_verbose=is_verbose)
+    overlay, scenario, fail, when, notes, scenario_data = selected_scenario(topology, arguments, [goal])
+    lines = [f"{topologies.title(topology.name)}: a message from {arguments.source} to {arguments.dest}{when}", *notes]
+    if arguments.topic is not None and goal not in subscribers_of(topology, arguments.topic):
         lines.append(f"{arguments.dest} has no subscriber of {arguments.topic}; a message would take this path")
     start, goal, moves = served_ends(topology, overlay, scenario, start, goal)
     lines += describe_moves(topology, moves)
@@ -65,60 +64,8 @@ def trace(arguments: QueryArguments) -> int:
     receiver = arguments.dest if goal == query.goal else topology.brokers[goal].id
     deliveries = [{"broker": receiver, "topic": arguments.topic, "copies": 1}] if arrives else []
     data = {"failed": [*fail], "loops": end == "looped", "arrives": arrives, "walk": path, "deliveries": deliveries}
-    query.print([*lines, *uplinks.lines], data | uplinks.data)
+    query.print([*lines, *uplinks.lines], scenario_data | data | uplinks.data)
     return uplinks.code if arrives else exits.FINDINGS
-
-
-def _subscribers(topology: Topology, topic: str) -> list[int]:
-    """Return the brokers of a routed topology that subscribe to a topic, by its name or with a filter."""
-    from momlint.model.topology.covering import covers
-
-    entries = (entry for entry in topology.topics if covers(entry.filter, topic, topology.syntax))
-    return sorted({broker for entry in entries for broker in entry.subscribers})
-
-
-def _trace_topic(query: FlowQuery) -> int:
-    """Print the path to each subscriber of a topic in a routed topology. Return the exit code."""
-    from momlint.analysers.routed.overlay.following import walk
-    from momlint.analysers.routed.walk_ends import describe_scenario, end_of, have_failed, served_ends
-    from momlint.cli.queries.routed_failures import failed_names, selected_scenario
-    from momlint.cli.queries.uplinks import UplinkQueries
-
-    topology, arguments = query.topology, query.arguments
-    assert arguments.topic is not None
-    fail = failed_names(topology, arguments)
-    overlay, scenario = selected_scenario(topology, arguments.colour, fail)
-    when = describe_scenario(topology, scenario) or (f" ({joined(fail)} failed)" if fail else "")
-    lines = [f"{topologies.title(topology.name)}: a message on {arguments.topic} from {arguments.source}{when}"]
-    subscribers = _subscribers(topology, arguments.topic)
-    deliveries, loops = [], False
-    uplinks, code = UplinkQueries(topology, overlay, scenario), exits.OK
-    for subscriber in subscribers:
-        start, goal, _ = served_ends(topology, overlay, scenario, query.start, subscriber)
-        name = topology.brokers[subscriber].id
-        ends = dict.fromkeys((start, goal))
-        if down := [topology.brokers[end].id for end in ends if overlay.failed_broker[scenario, end]]:
-            lines.append(f"  to {name}: no path: {have_failed(down)}")
-            continue
-        taken = walk(overlay, scenario, start, goal)
-        path = [topology.brokers[index].id for index in taken.brokers]
-        lines.append(f"  to {name}: {arrow(path)}; {end_of(topology, overlay, scenario, taken, goal)}")
-        loops = loops or taken.end == "looped"
-        if taken.end != "arrived":
-            continue
-        choices = uplinks.answer(start, goal)
-        if choices.code != exits.OK:
-            code = choices.code
-            lines += (f"    {line}" for line in choices.lines)
-        if not choices.is_lost:
-            deliveries.append({"broker": path[-1], "topic": arguments.topic, "copies": 1, "walk": path} | choices.data)
-    arrives = bool(subscribers) and len(deliveries) == len(subscribers)
-    if subscribers:
-        lines.append(f"arrived at {len(deliveries):,} of {counted(len(subscribers), 'subscriber')}")
-    else:
-        lines.append(f"no broker subscribes to {arguments.topic}")
-    query.print(lines, {"failed": [*fail], "loops": loops, "arrives": arrives, "deliveries": deliveries})
-    return code if arrives else exits.FINDINGS
 
 
 def _latency(topology: Topology, overlay: Overlay, scenario: int, taken: MessagePath) -> str:

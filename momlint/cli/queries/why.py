@@ -18,11 +18,12 @@ from momlint.run import config
 from momlint.tools.flow.conditions import Crossing
 
 if TYPE_CHECKING:
+    from momlint.analysers.routed.outcomes import RouteOutcome
     from momlint.analysers.routed.why.answers import DeliveryExplanation, Engine
     from momlint.analysers.routed.why.lines import ConfigLine
     from momlint.analysers.routed.why.question import WhyQuery
     from momlint.model.topology import Topology
-    from momlint.model.topology.resolved import Link
+    from momlint.model.topology.resolved import Link, Topic
 
 _ROW_SHOWN = 80
 _ENGINES: tuple[Engine, ...] = ("auto", "graph", "smt")
@@ -52,15 +53,14 @@ def why(arguments: QueryArguments, engine: str | None) -> int:
 
 def _why_routed(query: FlowQuery, homes: tuple[int, int], engine: Engine) -> int:
     """Explain the route between the brokers that serve the clients of `homes`."""
-    from momlint.analysers.routed.walk_ends import describe_moves, describe_scenario, served_ends
+    from momlint.analysers.routed.walk_ends import describe_moves, served_ends
     from momlint.analysers.routed.why.question import WhyQuery
-    from momlint.cli.queries.routed_failures import failed_names, selected_scenario
+    from momlint.cli.queries.routed_failures import selected_scenario
 
     arguments, topology = query.arguments, query.topology
-    fail = failed_names(topology, arguments)
-    overlay, scenario = selected_scenario(topology, arguments.colour, fail)
-    start, goal, moves = served_ends(topology, overlay, scenario, *homes)
-    question = WhyQuery(topology, overlay, scenario, start, goal)
+    scenario = selected_scenario(topology, arguments, [homes[1]])
+    start, goal, moves = served_ends(topology, scenario.overlay, scenario.colour, *homes)
+    question = WhyQuery(topology, scenario.overlay, scenario.colour, start, goal)
     answer = _explain(query, question, homes, engine)
     if answer.success and broken_conditions(answer.chains):
         # The routers route around the links that cannot connect.
@@ -69,11 +69,9 @@ def _why_routed(query: FlowQuery, homes: tuple[int, int], engine: Engine) -> int
         working = question.without_links(number for number, link in enumerate(topology.links) if link.id in broken)
         answer = _explain(query, working, homes, engine) if working.arrives else _stopped_by_link(answer)
     title = f"{topologies.title(topology.name)}: a message from {arguments.source} to {arguments.dest}"
-    when = describe_scenario(topology, scenario) or (f" ({joined(fail)} failed)" if fail else "")
-    data: dict[str, object] = {"failed": [*fail]} if fail else {}
-    if topology.colours_declared and scenario < len(topology.colours):
-        data["colour"] = topology.colours[scenario].name
-    lines = [title + when, *describe_moves(topology, moves), *answer.lines, *chain_lines(answer.chains)]
+    data = ({"failed": [*scenario.failed]} if scenario.failed else {}) | scenario.data
+    lines = [title + scenario.when, *scenario.notes, *describe_moves(topology, moves)]
+    lines += [*answer.lines, *chain_lines(answer.chains)]
     query.print(lines, data | answer.data | chain_data(answer.chains))
     return answer.code if answer.success else exits.FINDINGS
 
@@ -123,12 +121,9 @@ def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engin
     topics = [
         topic for topic in query.topology.topics if homes[0] in topic.publishers and homes[1] in topic.subscribers
     ]
-    amounts = []
+    amounts = _amounts(topics, outcome)
     if any(topic.has_latency_budget for topic in topics):
-        amounts.append(f"{written(outcome.latency_ms)} ms")
         data["latency_ms"] = float(outcome.latency_ms)
-    if any(topic.max_hops is not None for topic in topics):
-        amounts.append(counted(outcome.hops, "hop"))
     path = arrow(result.walk) if len(result.walk) > 1 else f"both ends are at {result.walk[0]}"
     lines = [f"{'over budget' if outcome.overruns else 'arrives'}: {path}"]
     budget_lines: Sequence[ConfigLine] = ()
@@ -138,11 +133,44 @@ def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engin
         data["exceeds"] = [*map(overrun_object, outcome.overruns)]
     elif amounts:
         lines.append(f"It takes {joined(amounts)}, within its budgets.")
+        other_lines, other_data = _other_scenarios(question, homes, topics)
+        lines += other_lines
+        data |= other_data
         budget_lines = needed_by_budgets(loaded, question, homes)
         data["budget_lines"] = [line.plain() for line in budget_lines]
     lines += choices.lines
     lines += _describe_dependencies(result, budget_lines)
     return _Answer(success=True, lines=lines, data=data, chains=chains, code=choices.code)
+
+
+def _amounts(topics: Sequence[Topic], outcome: RouteOutcome) -> list[str]:
+    """Describe the measurements of a route for which one of its topics has a budget."""
+    amounts = []
+    if any(topic.has_latency_budget for topic in topics):
+        amounts.append(f"{written(outcome.latency_ms)} ms")
+    if any(topic.max_hops is not None for topic in topics):
+        amounts.append(counted(outcome.hops, "hop"))
+    return amounts
+
+
+def _other_scenarios(
+    question: WhyQuery, homes: tuple[int, int], topics: Sequence[Topic]
+) -> tuple[list[str], dict[str, object]]:
+    """Describe the first scenario in which a route exceeds a budget, in text and in JSON."""
+    from momlint.analysers.routed.why.overruns import find_overruns
+    from momlint.report.changes import describe_overruns, overrun_object
+
+    late, is_complete = find_overruns(question, homes)
+    if late is None and is_complete:
+        return [], {}
+    if late is None:
+        return ["Too many tolerated failures affect it to measure here: run `momlint check`."], {"unmeasured": True}
+    data: dict[str, object] = {"failed": late.failed, "exceeds": [*map(overrun_object, late.outcome.overruns)]}
+    when = f"after the failure of {joined(late.failed)}" if late.failed else "in normal operation"
+    if late.colour is not None:
+        when, data["colour"] = f"in scenario {late.colour}", late.colour
+    line = f"But {when} it takes {joined(_amounts(topics, late.outcome))}, {describe_overruns(late.outcome.overruns)}."
+    return [line], {"over_budget_in": data}
 
 
 def _stopped_by_link(answer: _Answer) -> _Answer:

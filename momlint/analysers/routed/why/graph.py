@@ -12,7 +12,8 @@ from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import NamedTuple
 
-from momlint.analysers.routed.overlay.form import NO_ROW
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
+from momlint.analysers.routed.overlay.routing import shortest_hops
 from momlint.analysers.routed.why.question import WhyQuery, reaches
 
 
@@ -55,8 +56,27 @@ def dependencies(question: WhyQuery) -> Dependencies:
     if question.basis == "links":
         links = {links[0] for links in links_of_hops if len(links) == 1}
         return Dependencies(rows, tuple(sorted(link for link in links if not reaches(question, link))), ())
-    all_links = range(len(question.topology.links))
-    return Dependencies(rows, tuple(link for link in all_links if not question.without_link(link).arrives), ())
+    needed = (link for link in _deciding_links(question) if not question.without_link(link).arrives)
+    return Dependencies(rows, tuple(needed), ())
+
+
+def _deciding_links(question: WhyQuery) -> list[int]:
+    """Return the sorted links whose removal may change a path on which brokers compute some next hops.
+
+    A broker keeps its next hop while its shortest path and the links of its static route stay.
+    """
+    visited = question.walk.brokers
+    computed = shortest_hops(question.overlay, question.colour, question.dest).tolist()
+    hops = set(pairwise(visited))
+    for start in visited:
+        broker = start
+        while computed[broker] != NO_HOP:
+            hops.add((broker, computed[broker]))
+            broker = computed[broker]
+    for row in question.topology.table_rows:
+        if row.location in visited and question.dest in row.destinations:
+            hops.add((row.location, row.via))
+    return sorted({link for hop in hops for link in question.all_arcs.get(hop, ())})
 
 
 def smallest_fix(question: WhyQuery) -> DeliveryFix:
@@ -142,15 +162,15 @@ def _with_link(question: WhyQuery) -> DeliveryFix:
         alive -= set(question.overlay.failed_broker[question.colour].nonzero()[0].tolist())
     # Try a link from each broker that the source reaches to each broker that reaches the destination.
     best: tuple[int, int, int, int] | None = None  # (route changes, hops, tail, head)
+    heads = [head for head in sorted(to_dest.keys() & alive) if head == question.dest or question.passes(head)]
     for tail in sorted(from_source.keys() & alive):
         if not question.passes(tail):
             continue
-        for head in sorted(to_dest.keys() & alive):
-            if head == question.dest or question.passes(head):
-                rows = from_source[tail].rows + _cost(question, tail, head) + to_dest[head].rows
-                candidate = (rows, from_source[tail].hops + to_dest[head].hops, tail, head)
-                if best is None or candidate < best:
-                    best = candidate
+        for head in heads:
+            rows = from_source[tail].rows + _cost(question, tail, head) + to_dest[head].rows
+            candidate = (rows, from_source[tail].hops + to_dest[head].hops, tail, head)
+            if best is None or candidate < best:
+                best = candidate
     assert best is not None  # a direct link is always a candidate
     _, _, tail, head = best
     walk = (*tuple(_path_back(from_source, tail))[::-1], *_path_back(to_dest, head))

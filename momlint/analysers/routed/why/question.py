@@ -5,7 +5,7 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal, TypeAlias
@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 import numpy as np
 
 from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes
+from momlint.analysers.routed.overlay.arcs import with_arcs
 from momlint.analysers.routed.overlay.build import build, build_overlay
 from momlint.analysers.routed.overlay.following import MessagePath, entry, walk
 from momlint.analysers.routed.overlay.form import Overlay
@@ -34,6 +35,20 @@ def basis(topology: Topology, overlay: Overlay, colour: int) -> Basis:
     if topology.protocol == "tables":
         return "rows" if intact or not topology.heals else "links"
     return "links" if not topology.table_rows and (intact or topology.heals) else "both"
+
+
+def overlay_towards(
+    topology: Topology, subscribers: Iterable[int], beyond: Sequence[tuple[Sequence[int], Sequence[int]]] = ()
+) -> Overlay:
+    """Build an overlay for messages to some brokers and their failover targets. See `build` for `beyond`.
+
+    It lacks most required pairs, because `build` would compute their next hops too.
+    """
+    dests = set(subscribers)
+    for home in dests.intersection(topology.takeover):
+        dests.update(topology.takeover[home].brokers)
+    first = min(dests, default=0)
+    return build(topology, beyond=beyond, dests=range(first, first + 1), routed=sorted(dests))[0]
 
 
 @dataclass(frozen=True)
@@ -91,14 +106,19 @@ class WhyQuery:
 
     def without_links(self, links: Iterable[int]) -> WhyQuery:
         """Return the same query on the topology without some links."""
-        topology = _without(self.topology, links)
+        removed = list(links)
+        topology = _without(self.topology, removed)
         if topology.recovery_rows is not None:
-            return replace(self, topology=topology, overlay=build_overlay(topology))
+            overlay = with_arcs(self.overlay, ~np.isin(self.overlay.arc_link, removed))
+            return replace(self, topology=topology, overlay=overlay)
         # Compute only the routes of this failure, which may have no declared colour.
         masks = self.overlay.failed_link, self.overlay.failed_broker
         failed_links, failed_brokers = (mask[self.colour].nonzero()[0].tolist() for mask in masks)
         topology = replace(topology, colours=(), colours_declared=False)
-        overlay = build(topology, beyond=[(failed_links, failed_brokers)])[0]
+        homes = [home for home, entry in topology.takeover.items() if self.dest in entry.brokers]
+        overlay = overlay_towards(
+            topology, [self.dest, *set(homes) & set(failed_brokers)], [(failed_links, failed_brokers)]
+        )
         return replace(self, topology=topology, overlay=overlay, colour=1)
 
     def is_cut_off(self, homes: tuple[int, int]) -> bool:

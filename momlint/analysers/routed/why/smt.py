@@ -6,6 +6,7 @@ Each line is an assumption in the formula "the message does not arrive". The sol
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
@@ -26,7 +27,8 @@ def dependencies(question: WhyQuery, limits: SolverLimits) -> Dependencies | Non
     rows = sorted({step["row"] for step in steps if step["row"]})
     links = sorted({link for step in steps for link in step["links"]})
     names = rows + links
-    text = template("why.smt2.j2").render(
+    render = partial(
+        template("why.smt2.j2").render,
         title=f"{question.source} to {question.dest} in colour {question.colour}",
         brokers=[f"b{broker}" for broker in range(question.overlay.n)],
         lines=names,
@@ -34,12 +36,13 @@ def dependencies(question: WhyQuery, limits: SolverLimits) -> Dependencies | Non
         dest=f"b{question.dest}",
         steps=steps,
     )
-    solver = CoreSolver(text, limits)
+    solver = CoreSolver(render(kept=()), limits)
     core = solver.core(names)
     if core is None:
         return None
     # A line is essential if all the other lines together do not guarantee delivery.
-    essential = [line for line in core if solver.core([name for name in names if name != line]) is None]
+    with_others = CoreSolver(render(kept=sorted(set(names).difference(core))), limits)
+    essential = [line for line in core if with_others.core([name for name in core if name != line]) is None]
     for line in [name for name in core if name not in essential]:
         # z3 does not guarantee a minimal core.
         core = solver.core([name for name in core if name != line]) or core
@@ -56,14 +59,14 @@ def _steps(question: WhyQuery) -> list[dict[str, Any]]:
     """Return the possible forwarding steps from each broker: its configured route, or else every live link."""
     steps: list[dict[str, Any]] = []
     if question.basis == "rows":
-        for loc in range(question.overlay.n):
+        for loc in filter(question.passes, range(question.overlay.n)):
             hop, row = question.entry(loc)
             links = question.live.get((loc, hop), ()) if hop != NO_HOP else ()
             if loc != question.dest and links:
                 steps.append(_step(loc, hop, links, row))
         return steps
     for (tail, head), links in sorted(question.live.items()):
-        if tail != question.dest and question.passes(tail):
+        if tail != question.dest and question.passes(tail) and (head == question.dest or question.passes(head)):
             steps.append(_step(tail, head, links, NO_ROW))
     return steps
 
