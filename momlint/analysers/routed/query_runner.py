@@ -271,6 +271,9 @@ class QueryRunner:
                 self.engines_used.add(engine.name)
                 answer = in_time(engine.name, remaining, partial(request.decided_by, engine))
         if isinstance(answer, QueryUndecided):
+            if answer.advice is not None:
+                scope = self.scopes.get(request.subject, UndecidedScope())
+                self.scopes[request.subject] = scope._replace(advice=answer.advice)
             if is_final:
                 self.undecided.append((request.subject, answer.reason))
                 add_credit(self.credits, request.properties, Credit((engine.name,)))
@@ -422,7 +425,7 @@ def in_time(
         try:
             answer = limited(seconds if engine == "graph" else _GRACE * seconds, ask)
         except TooLarge as refusal:
-            return QueryUndecided(refusal.reason)
+            return QueryUndecided(refusal.reason, advice=refusal.advice)
     if answer is None:
         return QueryUndecided(phrase("engine-timeout", engine=engine, limit=limit or seconds))
     return answer

@@ -12,6 +12,7 @@ from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.custom_rules.brute import Model, does_not_survive, leaves, too_long
 from tests.analysers.custom_rules.making import policy, tagged
 from tests.analysers.routed.contract.generator import random_topology
+from tests.analysers.routed.overlay.reductions import treat_as_large
 from tests.support.budget import ALL
 
 A_BLOCK = 20
@@ -37,7 +38,9 @@ def topics_of(found: Report, code: str) -> tuple[bool, set[str]]:
     [(engine, block) for engine, (every, few) in BLOCKS.items() for block in range(every if ALL else few)],
 )
 @pytest.mark.slow
-def test_policies_match_brute_force(engine: str, block: int) -> None:
+def test_policies_match_brute_force(engine: str, block: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    if engine == "graph":
+        treat_as_large(monkeypatch)
     seen = set()
     for seed in range(block * A_BLOCK, block * A_BLOCK + TRIED):
         rng = random.Random(f"policies {seed}")

@@ -23,7 +23,7 @@ from momlint.analysers.routed.diagnosis.topic_cuts import TopicCuts
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.ragged import among, distinct
 from momlint.analysers.routed.questions.failures import Smallest
 from momlint.analysers.routed.questions.question import QueryUndecided, Refuted, RoutingQuery
 from momlint.analysers.routed.requests import SmallestCutRequest
@@ -343,9 +343,7 @@ def _lost_under_tolerated_failures(context: CheckContext, tolerate: Tolerate) ->
         return _Lost(asked, nothing, nothing)
     colour, cell = overlay.keys.colour_and_cell(verdict.failing)
     # Other rules report the pairs that already fail in normal operation.
-    broken_anyway = np.zeros(overlay.keys.cells, dtype=np.bool_)
-    broken_anyway[cell[colour == 0]] = True
-    keep = (colour > 0) & np.logical_not(broken_anyway[cell])
+    keep = (colour > 0) & ~among(cell, cell[colour == 0])
     colour, cell = colour[keep], cell[keep]
     starts = np.searchsorted(colour, np.arange(static.colours + 1))
     has_path = np.ones(colour.size, dtype=np.bool_)

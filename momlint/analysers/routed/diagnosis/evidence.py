@@ -188,7 +188,13 @@ class EngineResults(SourceMap):
     def not_arriving(self) -> NDArray[np.int64]:
         """Return the required deliveries that fail, encoded as in `refuted`."""
         known = None if self.block_report is None else self.block_report.required
-        return self.refuted(self._required("arrive"), phrase("whether-routes-deliver"), known)
+        overlay, query, subject = self.overlay, self._required("arrive"), phrase("whether-routes-deliver")
+        if overlay.routed is None or not overlay.heals:
+            return self.refuted(query, subject, known)
+        # A message to an unrouted destination arrives whenever it has a path, so `cut` already has its answer.
+        is_routed = overlay.routed[query.dests]
+        lost = self.refuted(replace(query, sources=query.sources[is_routed], dests=query.dests[is_routed]), subject)
+        return np.sort(np.concatenate((lost, self.cut[~overlay.routed[overlay.keys.dest_of(self.cut)]])))
 
     @cached_property
     def unused_pairs(self) -> RoutingQuery:

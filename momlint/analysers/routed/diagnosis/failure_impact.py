@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists
+from momlint.analysers.routed.overlay.dead_ends import pairs_by_only_link, with_dead_ends_as_leaves
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_alone, cut_pairs
 from momlint.analysers.routed.overlay.unprotected import pairs_at
 from momlint.analysers.routed.questions.failures import Cut, Survey
@@ -49,7 +50,7 @@ class FailureImpact:
     @cached_property
     def survey(self) -> Survey:
         """Return the single points of failure; empty if the query is undecided."""
-        overlay, asked = self.context.overlay, range(len(self.elements))
+        overlay, asked = with_dead_ends_as_leaves(self.context.overlay), range(len(self.elements))
         if not self.protected.all():
             sources, dests = overlay.pair_source[self.protected], overlay.pair_dest[self.protected]
             overlay = replace(overlay, pair_source=sources, pair_dest=dests)
@@ -136,14 +137,23 @@ class FailureImpact:
         """Mark the required broker pairs that a failure disconnects (bool[P]), without using the engines."""
         if len(failed) != 1 or failed[0] not in self.cutting:
             return self.lacking_path(failed) & self.protected
+        if failed[0] in self._by_only_link:
+            is_cut = np.zeros_like(self.connected)
+            is_cut[self._by_only_link[failed[0]]] = True
+            return is_cut
         if failed[0] not in self._alone:
             # Checks request elements in ascending order, and a batch costs little more than one search, so prefetch.
             overlay = self.context.overlay
             size = max(_TOGETHER, _CACHED_PAIRS // len(overlay.pair_source))
-            batch = [element for element in self.cutting if element >= failed[0]][:size]
+            batch = [element for element in self.cutting if element >= failed[0] and element not in self._by_only_link]
+            del batch[size:]
             cuts = cut_alone(overlay, self.elements, batch, self.connected & self.protected)
             self._alone = dict(zip(batch, cuts, strict=True))
         return self._alone[failed[0]]
+
+    @cached_property
+    def _by_only_link(self) -> dict[int, NDArray[np.intp]]:
+        return pairs_by_only_link(self.context.overlay, self.connected & self.protected)
 
     def beyond_members(self, group: int, members_count: Iterable[int]) -> NDArray[np.bool_]:
         """Mark the broker pairs that a shared-risk group disconnects but no single member does.
@@ -160,7 +170,9 @@ class FailureImpact:
 
     def shown(self, failed: Sequence[int], cut: NDArray[np.bool_]) -> tuple[Witness, Affected]:
         """Return an example of the disconnected pairs and the affected topics. Raise `ReplayError` if none exists."""
-        positions = np.flatnonzero(cut)
+        return self._shown(failed, np.flatnonzero(cut))
+
+    def _shown(self, failed: Sequence[int], positions: NDArray[np.intp]) -> tuple[Witness, Affected]:
         if not positions.size:
             raise ReplayError(phrase("failure-not-replayed", failed=self.words(failed)))
         overlay, context = self.context.overlay, self.context
@@ -175,7 +187,10 @@ class FailureImpact:
         """
         failed = (cut.element,)
         if self.context.topology.topics:
-            witness, affected = self.shown(failed, self.pairs(failed))
+            positions = self._by_only_link.get(cut.element)
+            if positions is None:
+                positions = np.flatnonzero(self.pairs(failed))
+            witness, affected = self._shown(failed, positions)
             if affected.pairs != cut.pairs or witness != self._witness(failed, cut.source, cut.dest):
                 raise ReplayError(f"{self.words(failed)} cuts {affected.pairs} pairs, and not {cut.pairs}")
             return witness, affected

@@ -14,6 +14,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists, Forest, forest, strong_parts, suspects
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs
+from momlint.analysers.routed.overlay.sizes import limit_search
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -49,6 +50,7 @@ class Candidates:
         self.connected = connected_pairs(overlay)
         n = overlay.n
         source, dest = overlay.pair_source[self.connected], overlay.pair_dest[self.connected]
+        limit_search(n)
         #: sources_of[dest, source]: the required pairs. need[a, b]: either of a and b needs the other.
         self.sources_of: NDArray[np.bool_] = np.zeros((n, n), dtype=np.bool_)
         self.sources_of[dest, source] = True

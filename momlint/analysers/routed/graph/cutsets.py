@@ -33,6 +33,7 @@ from momlint.analysers.routed.graph.gateways import GatewayCuts
 from momlint.analysers.routed.graph.transit import TransitCore
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists, forest, suspects
 from momlint.analysers.routed.overlay.elements import Elements, Split, connected_pairs, cut_pairs, failures_of
+from momlint.analysers.routed.overlay.sizes import limit_search
 from momlint.analysers.routed.questions.failures import Branch, Cut, CutAnswer, Smallest, Survey, Tolerated
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.base.phrasing import phrase
@@ -85,6 +86,7 @@ class _Singles:
 
     def __init__(self, overlay: Overlay, graph: AdjacencyLists) -> None:
         n = self.n = overlay.n
+        limit_search(n)
         self.links = overlay.links
         self.forest = forest(graph)
         self.order = np.array(self.forest.order)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists, strong_parts
+from momlint.analysers.routed.overlay.dead_ends import pairs_by_only_link
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_alone
 from momlint.analysers.routed.questions.failures import Cut
 
@@ -26,8 +27,11 @@ def survey(overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey
     harmless = _harmless(overlay, elements)
     suspects = [element for element in asked if element not in harmless]
     cuts = []
-    for element, cut in zip(suspects, cut_alone(overlay, elements, suspects, connected_pairs(overlay)), strict=True):
-        positions = np.flatnonzero(cut)
+    connected = connected_pairs(overlay)
+    known = pairs_by_only_link(overlay, connected)
+    searched = cut_alone(overlay, elements, [element for element in suspects if element not in known], connected)
+    for element in suspects:
+        positions = known[element] if element in known else np.flatnonzero(next(searched))
         if positions.size:
             source, dest = int(overlay.pair_source[positions[0]]), int(overlay.pair_dest[positions[0]])
             cuts.append(Cut(element, positions.size, source, dest))

@@ -16,6 +16,7 @@ from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.keys import Keys, Numbers, Packing, marked
 from momlint.analysers.routed.overlay.leaves import LeafPairs
 from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct, segment_starts
+from momlint.analysers.routed.overlay.sizes import limit_search
 
 #: The maximum number of elements in a temporary array.
 _BLOCK = 1 << 21
@@ -149,6 +150,7 @@ def _closure(
 
     The directed links must be sorted by sending broker.
     """
+    limit_search(n)
     # Start with each broker reaching only itself, then add its neighbours' sets until nothing changes.
     words = -(-n // 64)
     identity = np.zeros((n, words * 8), np.uint8)

@@ -15,6 +15,8 @@ MAX_ROUTES = 50_000_000
 MAX_ENTRIES = 64_000_000
 #: The largest product of the colours and the links and brokers.
 MAX_STATES = 1_000_000_000
+#: The most brokers in a search for failures that holds a value for each two of them.
+MAX_SEARCHED = 16_000
 
 
 class TooLarge(UsageError):
@@ -51,3 +53,10 @@ def limit_scenarios(colours: int, elements: int) -> None:
     if colours * elements > MAX_STATES:
         reason = phrase("too-many-scenario-states", count=colours, elements=elements, limit=MAX_STATES)
         raise TooLarge(reason, "declare fewer scenarios, or narrow `tolerate` with `among`")
+
+
+def limit_search(brokers: int) -> None:
+    """Raise `TooLarge` if a search for failures has too many brokers."""
+    if brokers > MAX_SEARCHED:
+        reason = phrase("too-many-searched-brokers", count=brokers, limit=MAX_SEARCHED)
+        raise TooLarge(reason, "set `transit: false` on the brokers that forward nothing for others")

@@ -101,7 +101,9 @@ class Towards:
     def solve(self, colour: int, dest: int) -> DestinationPaths:
         """Like `column`, but keep no result. Only the paths that a failure cuts are searched again."""
         costs, normal = self._live(colour), self._without_failures(dest)
-        paths = DestinationPaths(list(normal.distance), list(normal.nearest), self._usable(costs.out, dest))
+        paths = DestinationPaths(list(normal.distance), list(normal.nearest), list(normal.cost))
+        for tail in {tail for tail, _ in costs.dead}:
+            paths.cost[tail] = self._usable(costs.out[tail], dest)
         cut_off = [*{tail for tail, head in costs.dead if normal.nearest[tail] == head}]
         for at in cut_off:
             paths.distance[at], paths.nearest[at] = None, NO_HOP
@@ -116,7 +118,8 @@ class Towards:
 
     def _without_failures(self, dest: int) -> DestinationPaths:
         if dest not in self._normal:
-            paths = DestinationPaths([None] * self.overlay.n, [NO_HOP] * self.overlay.n, self._intact.out)
+            usable = [self._usable(neighbours, dest) for neighbours in self._intact.out]
+            paths = DestinationPaths([None] * self.overlay.n, [NO_HOP] * self.overlay.n, usable)
             paths.distance[dest] = 0
             self._search(paths, self._intact, dest, [dest])
             self._normal[dest] = paths
@@ -142,7 +145,8 @@ class Towards:
         """Return whether `hop` is the destination or a transit broker."""
         return hop == dest or self.overlay.transit is None or bool(self.overlay.transit[hop])
 
-    def _usable(self, out: list[dict[int, Any]], dest: int) -> list[dict[int, Any]]:
+    def _usable(self, neighbours: dict[int, Any], dest: int) -> dict[int, Any]:
+        """Keep the costs of those neighbours that accept a message for `dest`."""
         if self.overlay.transit is None:
-            return out
-        return [{hop: cost for hop, cost in neighbours.items() if self._onward(hop, dest)} for neighbours in out]
+            return neighbours
+        return {hop: cost for hop, cost in neighbours.items() if self._onward(hop, dest)}

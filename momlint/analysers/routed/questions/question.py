@@ -56,6 +56,8 @@ class QueryUndecided:
 
     reason: str
     is_too_large: bool = False
+    #: What the user can do, if more time would not help.
+    advice: str | None = None
 
 
 Verdict: TypeAlias = QueryProved | Refuted | QueryUndecided

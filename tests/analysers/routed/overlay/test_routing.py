@@ -1,0 +1,86 @@
+"""A partial overlay gives the next hops of the brute-force oracle, and only holds those that something needs."""
+
+from random import Random
+
+import numpy as np
+import pytest
+import yaml
+
+import momlint
+from momlint.analysers.routed.overlay import routing
+from momlint.analysers.routed.overlay.build import build_overlay
+from momlint.analysers.routed.overlay.following import entry
+from momlint.analysers.routed.overlay.form import NO_HOP
+from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.overlay.subnetworks import may_relay
+from tests.analysers.routed.checks.timed_topologies import context_of
+from tests.analysers.routed.contract import oracle
+from tests.analysers.routed.contract.mixed_estates import mixed_estate
+from tests.support.budget import examples
+
+ESTATE = """\
+momlint: 1
+brokers: {a: , b: , c: , "e{n}": {for_each: {n: 1..200}, transit: false}}
+links: [[a, b], [b, c], [a, c], ["e*", a], ["e*", b]]
+topics:
+  up: {publishers: ["e*"], subscribers: [c]}
+  down: {publishers: [c], subscribers: ["e*"]}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(examples(100)))
+def test_entries_can_be_added_in_any_order(seed):
+    rng = Random(seed)
+    text = yaml.safe_dump(mixed_estate(rng), sort_keys=False)
+    expected = oracle.parse(text)
+    names = list(expected.brokers)
+    overlay = build_overlay(context_of(text).topology, routed=())
+    relays = may_relay(overlay)
+    for _ in range(3):
+        overlay = with_routes(overlay, rng.choices(range(overlay.n), k=3), rng.choices(range(overlay.n), k=3))
+    complete = with_routes(overlay)
+    assert complete.routed is None
+    for colour, (name, failure) in enumerate(expected.colours.items()):
+        for (at, to), via in oracle.tables_in(expected, name, failure).items():
+            if at in failure[1]:
+                continue
+            hop = NO_HOP if via != to and via in expected.stubs else names.index(via)
+            for source in (overlay, complete):
+                assert entry(source, colour, names.index(to), names.index(at))[0] == hop
+            assert via == to or hop == NO_HOP or relays[hop]
+
+
+def test_a_missing_row_cannot_be_read():
+    overlay = build_overlay(context_of(ESTATE).topology, routed=[2])
+    assert overlay.base[2, 3] == 0
+    with pytest.raises(IndexError):
+        overlay.base[1, 3]
+    with pytest.raises(IndexError):
+        np.asarray(overlay.base)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("key", "status"),
+    [
+        ("colours: {red: [a]}", "proved"),
+        ("routing: {tables: {e1: {b: [c]}}}", "proved"),
+        ("routing: {tables: {e1: {b: ['*']}}, static_rows: withdraw}\ncolours: {red: [b]}", "proved"),
+        ("routing: {tables: {a: {b: [e1]}, b: {a: [e1]}}}", "failed"),
+        ("failures: {tolerate: {brokers: 1, among: [c]}, takeover: {c: a}}", "proved"),
+        ("specs: [{ctl: 'dest = e7 -> AF loc = dest'}]", "proved"),
+        ("specs: [{ctl: 'dest = e7 -> AG loc != a'}]", "failed"),
+        ("  fast: {publishers: [c], subscribers: ['e*'], max_hops: 2}", "proved"),
+    ],
+)
+def test_no_key_needs_the_next_hops_between_all_leaves(monkeypatch, key, status):
+    computed, compute = [], routing._computed
+
+    def counted(overlay, dests, is_new):
+        computed.append(is_new.sum())
+        return compute(overlay, dests, is_new)
+
+    monkeypatch.setattr(routing, "_computed", counted)
+    assert momlint.check_text(f"{ESTATE}{key}\n", engine="graph").verdict.status == status
+    assert sum(computed) < 10 * 200
