@@ -175,7 +175,7 @@ def test_a_pool_can_be_reused_for_several_topologies(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_workers_check_twin_leaves_without_their_next_hops(tmp_path: Path) -> None:
+def test_workers_check_leaves_without_their_next_hops(tmp_path: Path) -> None:
     path = tmp_path / "edges.mom.yaml"
     path.write_text(
         "momlint: 1\n"

@@ -62,7 +62,10 @@ def derived(
     if beyond:
         reason = phrase("too-many-rule-failures", count=beyond)
         context.ask.undecided.append((subject(policy), reason))
-    return CheckContext(topology, overlay, context.ask, entries, needs)
+    restricted = CheckContext(topology, overlay, context.ask, entries, needs)
+    if needed is not None:
+        restricted.budget_scope = None  # That search takes all routes of a topic, so measure these in the overlay.
+    return restricted
 
 
 def subject(policy: CustomRule) -> str:
