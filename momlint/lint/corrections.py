@@ -178,9 +178,9 @@ class Corrector:
         self._limit = min(_MAX_TRIALS, max(_MIN_TRIALS, affordable)) if is_searched else 0
         self._trials: dict[NearMiss | None, EditedInput | None] = {}
         self._last_step = steps_so_far() + effort * _MAX_STEPS
-        #: Whether a trial without an edit would only repeat the check. A short file can expand to thousands of brokers.
-        self._is_plain_estate = opened.deployment is None and not opened.origins and _has_selectors(opened)
-        if affordable < _MIN_TRIALS or self._is_plain_estate:
+        #: Whether a trial without an edit would only repeat the check.
+        self._is_topology_file = opened.deployment is None and not opened.origins
+        if affordable < _MIN_TRIALS or self._is_topology_file:
             # Reading the input again would take as long as a trial.
             self._trials[None] = EditedInput(opened, self._options)
 
@@ -240,7 +240,7 @@ class Corrector:
         )
         route = next(_routes(finding))
         at_limit = reason_of(fields_of(finding.phrase).get("why", "")) == "hop-limit-reached"
-        is_checked = self._is_plain_estate and bool(finding.undelivered)
+        is_checked = self._is_topology_file and bool(finding.undelivered)
         return self.search(clues, lambda trial: trial.delivers(route), at_limit=at_limit, is_checked=is_checked)
 
     def search(
@@ -320,10 +320,6 @@ class Corrector:
             else:
                 self._trials[edit] = EditedInput(opened, self._options)
         return self._trials.get(edit)
-
-
-def _has_selectors(opened: Opened) -> bool:
-    return any(loaded.topology is not None and loaded.topology.is_expanded for loaded in opened.topologies)
 
 
 def _blames_a_setting(finding: Finding) -> bool:

@@ -99,12 +99,13 @@ class NearMisses:
         self._texts = {
             file: ["" if _COMMENT.match(line) else line for line in mask_lines(lines)] for file, lines in texts.items()
         }
-        self._places: dict[str, list[tuple[str, Span]]] = defaultdict(list)
+        #: The file, line number and offset of each use of a word.
+        self._places: dict[str, list[tuple[str, int, int]]] = defaultdict(list)
         for file, lines in self._texts.items():
             for number, line in enumerate(lines, 1):
                 for word in (*WORD.finditer(line), *_COMPOUND.finditer(line)):
                     if len(word[0]) <= _LONGEST:
-                        self._places[word[0]].append((file, _span(number, *word.span())))
+                        self._places[word[0]].append((file, number, word.start()))
 
     def text_at(self, line: Line) -> str:
         """Return a line with its secrets masked."""
@@ -191,8 +192,9 @@ class NearMisses:
 
     def _respelt(self, old: str, new: str, is_in_topic: bool) -> Iterator[NearMiss]:
         may_change_requirement = is_in_topic and self.count(old) < self.count(new) and not differ_in_number(old, new)
-        for file, span in self._places.get(old, ()):
-            if may_change_requirement or (file, span.start.line) not in self._required:
+        for file, number, start in self._places.get(old, ()):
+            if may_change_requirement or (file, number) not in self._required:
+                span = _span(number, start, start + len(old))
                 yield NearMiss("spelling", file, (Replacement(span, old, new),))
 
     @cached_property

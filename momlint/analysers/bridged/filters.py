@@ -32,6 +32,9 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
     fed_otherwise = _fed_otherwise(relay)
     reported: set[Place] = set()
     for number, arc in enumerate(relay.arcs):
+        may_be_unmatched = arc.tail not in fed_otherwise and any(entry.given for entry in arc.entries)
+        if not (may_be_unmatched or usage.shadows(number)):
+            continue  # The arc can have no finding, and `usage.unused` would follow every published topic.
         lines: set[object] | None = None  # The source lines with a used entry. They are computed only if needed.
         unused = {position: arc.entries[position] for position in usage.unused(number)}
         for position, entry in unused.items():

@@ -17,6 +17,7 @@ from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairS
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
+from momlint.analysers.bridged.propagation.class_index import ClassIndex
 from momlint.analysers.bridged.propagation.coverage import PublicationCoverage, members_of
 from momlint.analysers.bridged.propagation.last_hop import LastHop
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
@@ -71,9 +72,9 @@ def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
         order = [(message.source, message.topic) for messages in lacking for message in messages]
     else:
         needs, analysed = _unproved(outcomes)
-        lacking = []
+        lacking, index = [], ClassIndex(analysed)
         for need in needs:
-            if not need.required and (absent := _from_classes(outcomes, need, analysed)):
+            if not need.required and (absent := _from_classes(outcomes, need, index.candidates(need))):
                 lacking.append(absent)
         order = [(analysed_class.topic_class.origin, analysed_class.topic_class.example) for analysed_class in analysed]
     if lacking and outcomes.stopped_at_loops:

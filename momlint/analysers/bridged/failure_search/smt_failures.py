@@ -59,10 +59,10 @@ class FailureConditions:
     def every(self, conditions: Iterable[Condition]) -> Condition:
         """Return the condition that all of some conditions hold."""
         parts = set(conditions) - {ALWAYS}
-        if NEVER in parts or not parts.isdisjoint(map(negated, parts)):
-            return NEVER
         if len(parts) < 2:
             return next(iter(parts), ALWAYS)
+        if NEVER in parts or not parts.isdisjoint(map(negated, parts)):
+            return NEVER
         name = self.conjunctions.setdefault(tuple(sorted(parts)), f"g{len(self.conjunctions)}")
         if name not in self._implied:
             self._implied[name] = frozenset([name]).union(*map(self._implied_by, parts))
@@ -119,6 +119,9 @@ class FailureModel:
                 self._stopped_by[broker].append(unit)
         self._picks: dict[str, list[Condition]] = {}
         self._servers: dict[tuple[int, Role], dict[int, Condition]] = {}
+        self._down: dict[str | int, Condition] = {}
+        #: The results of `_ends` for links without address choices, by the brokers that an end tries.
+        self._ordered_ends: dict[tuple[int, ...], dict[int, Condition]] = {}
 
     @staticmethod
     def covers(relay: Relay) -> bool:
@@ -128,7 +131,11 @@ class FailureModel:
 
     def down(self, part: str | int) -> Condition:
         """Return the condition that a connection or a broker has failed."""
-        return self.conditions.some(self.variables[unit] for unit in self._stopped_by.get(part, ()))
+        if part not in self._stopped_by:
+            return NEVER
+        if part not in self._down:
+            self._down[part] = self.conditions.some(self.variables[unit] for unit in self._stopped_by[part])
+        return self._down[part]
 
     def exposure(self, part: str | int) -> tuple[Hashable, ...]:
         """Return a value that is equal for two connections or brokers if the one can fail in place of the other."""
@@ -178,10 +185,16 @@ class FailureModel:
         for tail, head in product(tails, heads):
             condition = self.conditions.every((works, tails[tail], heads[head]))
             if tail != head and condition != NEVER:
-                yield arc._replace(tail=tail, head=head), condition
+                has_moved = tail != arc.tail or head != arc.head
+                yield arc._replace(tail=tail, head=head) if has_moved else arc, condition
 
     def _ends(self, link: Link, end: int) -> dict[int, Condition]:
         """Return each broker at which one end of a link may be, with the condition that it is."""
+        if not link.address_choices:
+            order = tuple(preferred(self.relay, link, end, {}))
+            if order not in self._ordered_ends:
+                self._ordered_ends[order] = dict(self._first_up(order))
+            return self._ordered_ends[order]
         reasons: dict[int, list[Condition]] = defaultdict(list)
         for way, is_picked in self._ways(link, end):
             for broker, is_first in self._first_up(preferred(self.relay, link, end, way)):

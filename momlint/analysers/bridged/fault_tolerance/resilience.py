@@ -30,6 +30,7 @@ from momlint.analysers.bridged.model.scenarios import (
     split_nodes,
     tolerance_of,
 )
+from momlint.analysers.bridged.propagation.class_index import ClassIndex
 from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage, bit_set, members_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Classes, Rewritten
@@ -51,8 +52,9 @@ Served = dict[tuple[int, int], bool]
 def served(outcomes: Outcomes) -> Served:
     """Return, for each publishing broker and matching remote subscription, whether all messages arrive."""
     complete: Served = {}
+    index = ClassIndex(outcomes.analysed)
     for number, need in enumerate(outcomes.relay.wanted):
-        for analysed in outcomes.analysed:
+        for analysed in index.candidates(need):
             called = outcomes.relay.as_called(need, analysed.topic_class.origin)
             if analysed.topic_class.origin == need.broker:
                 continue

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import NamedTuple, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
@@ -90,11 +90,11 @@ class Outlines:
         relay = self._relay
         published = requirement.published(relay, requirement.publishers[0])
         arriving = requirement.arriving(relay, requirement.publishers[0])
-        start = prefix_of(published)
+        start, separator = prefix_of(published), relay.language.separator
         if not start or "" in start:
             raise TooLarge
         parts, prefixes, others = _Numbering[int | str](), _Numbering[Tokens](), _Numbering[Hashable]()
-        rows: list[Hashable] = [self._rest(published, start), requirement.topic.max_hops]
+        rows: list[Hashable] = [_rest(published, start, separator), requirement.topic.max_hops]
         is_timed = requirement.topic.has_latency_budget
         rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
         places: list[tuple[int, Tokens]] = []
@@ -109,7 +109,7 @@ class Outlines:
         seen, filters = set(places), 0
         for broker, prefix in places:
             # The first prefix is the published one, so its number shows whether a topic arrives unchanged.
-            rows.append((parts[broker], prefixes[prefix], arriving and self._rest(arriving, prefix)))
+            rows.append((parts[broker], prefixes[prefix], arriving and _rest(arriving, prefix, separator)))
             candidates, index = self._filters_of(broker)
             positions = index.along(prefix)
             filters += len(positions)
@@ -118,7 +118,7 @@ class Outlines:
             for number, entry in map(candidates.__getitem__, positions):
                 if is_timed:
                     rows.append(relay.arcs[number].latency_ms)
-                rest = entry.pattern and self._rest(entry.pattern, prefix)
+                rest = entry.pattern and _rest(entry.pattern, prefix, separator)
                 if rest == ():
                     continue
                 arc, (tails, heads, settings) = relay.arcs[number], self._arcs[number]
@@ -145,22 +145,6 @@ class Outlines:
             raise TooLarge
         identity = relay.identity[broker]
         return relay.guards[broker], None if identity is None else identities[identity], broker in requirement.never
-
-    def _rest(self, pattern: Pattern, prefix: Tokens) -> Hashable:
-        """Return the automaton of a filter after it has read a prefix, or ``()`` if it matches nothing more."""
-        literal = prefix_of(pattern)
-        if not overlap(literal, prefix):
-            return ()
-        # Skip the shared literals, except the last. Its step adds the positions that need no further token.
-        skipped = max(0, min(len(literal), len(prefix)) - 1)
-        places = frozenset([skipped]) if skipped else pattern.start()
-        for token in prefix[skipped:]:
-            places = pattern.step(places, token, self._relay.language.separator)
-        if not places:
-            return ()
-        first = min(places)
-        ends = frozenset(end - first for end in pattern.ends if end >= first)
-        return pattern.items[first:], frozenset(place - first for place in places), ends
 
     @cached_property
     def _arcs(self) -> list[tuple[list[int], list[int], Hashable]]:
@@ -198,6 +182,24 @@ class _Numbering(dict[_Key, int]):
     def __missing__(self, key: _Key) -> int:
         self[key] = number = len(self)
         return number
+
+
+@lru_cache(maxsize=MAX_FILTERS)  # One outline meets the same filter at many brokers.
+def _rest(pattern: Pattern, prefix: Tokens, separator: str) -> Hashable:
+    """Return the automaton of a filter after it has read a prefix, or ``()`` if it matches nothing more."""
+    literal = prefix_of(pattern)
+    if not overlap(literal, prefix):
+        return ()
+    # Skip the shared literals, except the last. Its step adds the positions that need no further token.
+    skipped = max(0, min(len(literal), len(prefix)) - 1)
+    places = frozenset([skipped]) if skipped else pattern.start()
+    for token in prefix[skipped:]:
+        places = pattern.step(places, token, separator)
+    if not places:
+        return ()
+    first = min(places)
+    ends = frozenset(end - first for end in pattern.ends if end >= first)
+    return pattern.items[first:], frozenset(place - first for place in places), ends
 
 
 def _renamed(entry: ArcFilter, prefix: Tokens) -> Tokens:
