@@ -51,6 +51,7 @@ class Request:
       protocol uses `brokers`, `failures` and `losses`.
     - `protocol`: whether to check the recovery protocol.
     - `only_delivery`: if set, the caller needs only the undelivered messages, in normal operation and in these colours.
+    - `only_keys`: if set, the caller needs only the states of these entries of ``topics``. Others may stay unchecked.
     """
 
     selects: Callable[[str], bool]
@@ -65,6 +66,7 @@ class Request:
     bound: tuple[tuple[str, int], ...] = ()
     protocol: bool = False
     only_delivery: tuple[str, ...] | None = None
+    only_keys: frozenset[str] | None = None
 
 
 @dataclass(slots=True)

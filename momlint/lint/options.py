@@ -84,6 +84,8 @@ class Options:
     #: As in `Workspace`.
     images: tuple[tuple[str, str], ...] = ()
     named: tuple[str, ...] = ()
+    #: As in `Request`.
+    only_keys: frozenset[str] | None = None
 
     def workspace(self, contents: Mapping[str, bytes] | None = None) -> Workspace:
         """Return the settings for reading. `contents` replaces the named files on disk."""
@@ -119,6 +121,7 @@ class Options:
             bound=self.bound,
             protocol=self.protocol,
             only_delivery=only_delivery,
+            only_keys=self.only_keys,
         )
 
     def access(self, file: str) -> Access:

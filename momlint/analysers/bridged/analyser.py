@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 from momlint.analysers.bridged.asking import DISAGREEMENT, CheckRunner
 from momlint.analysers.bridged.claims import forbidden_claims, survival_claims
 from momlint.analysers.bridged.credits import credits_of
+from momlint.analysers.bridged.requirement_keys import plain_keys, skipped_keys
 from momlint.analysers.bridged.unanswered import unanswered
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
@@ -152,7 +153,7 @@ class _BridgedAnalysis:
 
             yield from self.selected([*idle_entries(outcomes.relay), *core_cuts(outcomes.relay)])
         yield from self.selected(self._stores(outcomes))
-        yield from self.selected(self._mistyped(outcomes.relay))
+        yield from self.selected(self._mistyped(outcomes))
         if self.topology.specs:
             yield from self.selected(self._check_specifications(outcomes))
         for policy in self.request.policies:
@@ -190,7 +191,7 @@ class _BridgedAnalysis:
     def _delivery_checks(self, outcomes: Outcomes) -> list[_Part]:
         """Return the checks of subscriptions and requirements that apply to the topology."""
         parts: list[_Part] = []
-        plain, has_tolerance = _plain_keys(outcomes.relay), self.topology.tolerate is not None
+        plain, has_tolerance = plain_keys(outcomes.relay), self.topology.tolerate is not None
         if outcomes.finished:
             parts.append((phrase("delivery-check"), lambda: self._delivery(outcomes), plain))
             if self.request.selects("MOM501") or has_tolerance:
@@ -253,6 +254,8 @@ class _BridgedAnalysis:
         request = self.request
         outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
         outcomes.queries.undecided, outcomes.limits = self.undecided, self._questions.limits
+        outcomes.skipped_keys = skipped_keys(self.loaded, request)
+        self.ledger.leave_unchecked("the run left out this requirement", outcomes.skipped_keys)
         return outcomes
 
     @property
@@ -445,15 +448,15 @@ class _BridgedAnalysis:
         self.gaps += (self.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
         return drafts
 
-    def _mistyped(self, relay: Relay) -> list[Draft]:
+    def _mistyped(self, outcomes: Outcomes) -> list[Draft]:
         """Return MOM834 for the entries whose ``never`` is not violated."""
         topics = [topic for topic in self.topology.topics if topic.forbids and topic.publishers]
         topics = [topic for topic in topics if not self.ledger.violates(topic.name, "MOM819")]
-        if not topics:
+        if all(topic.name in outcomes.skipped_keys for topic in topics):
             return []
         from momlint.analysers.bridged.deliveries.mistyped import mistyped_keys
 
-        return self._questions.hints(lambda: mistyped_keys(relay, topics))
+        return self._questions.hints(lambda: mistyped_keys(outcomes.relay, topics))
 
     def _check_specifications(self, outcomes: Outcomes) -> list[Draft]:
         from momlint.analysers.bridged.specifications.spec_checks import SpecificationChecks
@@ -582,11 +585,6 @@ class _BridgedAnalysis:
             ),
             unanswered(topology.place, self.undecided, self.disagreements),
         )
-
-
-def _plain_keys(relay: Relay) -> set[str]:
-    """Return the keys of the entries of ``topics`` whose subscribers are checked as subscriptions."""
-    return {need.name for need in relay.wanted if not need.required and need.place.section == "topics"}
 
 
 def _with_examples(draft: Draft) -> Draft:

@@ -44,7 +44,7 @@ from momlint.cli.queries.replaying import requirement_report
 from momlint.model.facts.clients import Filters
 from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS
 from momlint.model.topology.takeover import ROLES
-from momlint.readers.inputs.overview import located_gaps
+from momlint.readers.inputs.overview import located_gaps, real_location
 from momlint.report.review import brokers_phrase, topics_phrase
 from momlint.tools.flow.causes import DeliveryCause, Explanation, explain
 from momlint.tools.flow.message import REASONS, BrokerDelivery, TracedHop, TracedMessage, TracedStop
@@ -353,8 +353,8 @@ def _route_lines(
 
 
 def _step(topology: OpenedTopology, step: TracedHop | TracedStop) -> dict[str, object]:
-    line = topology.line(step.place)
-    location = {"file": line.file, "line": line.span.start.line}
+    file, span = real_location(topology.opened, *topology.loaded.locate(step.place)[:2])
+    location = {"file": file, "line": span.start.line}
     return {"from": step.source, "to": step.target, "topic": step.topic, "link": step.link, **location}
 
 

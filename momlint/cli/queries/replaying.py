@@ -88,7 +88,8 @@ def requirement_report(query: FlowQuery, routes: Sequence[ReplayedRoute]) -> tup
     if not required:
         return [], {}
     # The search for corrections changes no state, and takes far longer than the query.
-    evaluation = evaluate([query.opened], replace(query.options, finds_corrections=False))[query.opened]
+    options = replace(query.options, finds_corrections=False, only_keys=frozenset(key for key, _ in required))
+    evaluation = evaluate([query.opened], options)[query.opened]
     lines, entries = [], []
     for key, route in required:
         if (entry := evaluation.get(key)) is None:

@@ -42,6 +42,8 @@ from momlint.model.topology.resolved import Tolerate
 
 #: The maximum number of failure scenarios to enumerate.
 MAX_FAILURES = 500
+#: With more topic classes than this, the failures of a small topology share one search, like those of a large one.
+SHARE_FROM = 500
 
 #: The rewrite that leaves a topic as it was published.
 _SAME = Rewritten()
@@ -167,6 +169,19 @@ def _interrupted(scenario: Scenario, before: Deliveries, after: Deliveries) -> D
     return lost
 
 
+def _coverage(outcomes: Outcomes) -> PublicationCoverage | None:
+    """Return the search that the failures share, or None if each needs its own."""
+    relay = outcomes.relay
+    if outcomes.reduction is not None:
+        return outcomes.coverage
+    if len(outcomes.analysed) <= SHARE_FROM or relay.asks or relay.has_deduplication:
+        return None
+    try:
+        return PublicationCoverage(relay)
+    except TooLarge:
+        return None
+
+
 class _Losses:
     """Computes the deliveries that failures interrupt."""
 
@@ -177,7 +192,8 @@ class _Losses:
         }
         self._outcomes = outcomes
         # The shortcuts assume that any remaining path delivers, and that a delivery joins two brokers.
-        coverage = None if outcomes.relay.has_choices or any(_separable(outcomes.relay)) else outcomes.coverage
+        coverage = None if outcomes.relay.has_choices or any(_separable(outcomes.relay)) else _coverage(outcomes)
+        self._coverage = coverage
         self._branches = None if coverage is None else TreeBranches(outcomes.relay, coverage, self.delivered)
 
     @cached_property
@@ -198,11 +214,11 @@ class _Losses:
 
     @cached_property
     def _outages(self) -> Outages | None:
-        assert self._outcomes.coverage is not None
+        assert self._coverage is not None
         if self._may_race:
             return None  # a remaining path may not deliver in every order of arrival
         try:
-            return Outages(self._outcomes.relay, self._outcomes.coverage, self.delivered)
+            return Outages(self._outcomes.relay, self._coverage, self.delivered)
         except TooLarge:
             return None  # each failure then gets its own search
 

@@ -77,7 +77,8 @@ class Survival:
         #: Whether the last colour left no links between two brokers that serve a route. ``tolerate`` forbids that.
         self.has_disconnected = False
         self.undecided: list[str] = []
-        self.requirements = [] if verdict is None else requirements_of(outcomes.relay)
+        self._declared = [] if verdict is None else requirements_of(outcomes.relay)
+        self.requirements = [entry for entry in self._declared if entry.topic.name not in outcomes.skipped_keys]
         self._outcomes = outcomes
         self._relay = outcomes.relay
         self._pruner = pruner
@@ -420,7 +421,7 @@ class Survival:
         """Return the routes of the entries of ``topics``."""
         publisher_set = lru_cache(maxsize=1)(bit_set)  # consecutive entries often have the same publishers
         routes = []
-        for topic, _, subscribers, *_ in self.requirements or requirements_of(self._relay):
+        for topic, _, subscribers, *_ in self._declared or requirements_of(self._relay):
             routes.append(RequiredRoutes(topic.name, publisher_set(tuple(topic.named_publishers)), subscribers))
             for client in topic.clients_in("publishers"):
                 routes.append(RequiredRoutes(topic.name, 1 << client.broker, subscribers, from_client=True))

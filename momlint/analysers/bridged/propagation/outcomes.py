@@ -71,6 +71,8 @@ class Outcomes:
     applied: Counter[str] = field(default_factory=Counter)
     #: The time limits that all checks of requirements and failures share.
     limits: RequirementLimits = field(default_factory=RequirementLimits)
+    #: The keys of the requirements whose messages the checks of delivery do not follow.
+    skipped_keys: frozenset[str] = frozenset()
 
     def __post_init__(self) -> None:
         self.classes = Classes(self.relay, may_merge=True)
