@@ -21,6 +21,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExempti
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, prefix_of
 from momlint.analysers.bridged.model.scenarios import (
     FailureUnit,
     Scenario,
@@ -174,12 +175,29 @@ def _coverage(outcomes: Outcomes) -> PublicationCoverage | None:
     relay = outcomes.relay
     if outcomes.reduction is not None:
         return outcomes.coverage
-    if len(outcomes.analysed) <= SHARE_FROM or relay.asks or relay.has_deduplication:
+    if len(outcomes.analysed) <= SHARE_FROM or relay.asks or relay.has_deduplication or _may_divide(relay):
         return None
     try:
         return PublicationCoverage(relay)
     except TooLarge:
         return None
+
+
+def _may_divide(relay: Relay) -> bool:
+    """Return whether a subscription may match only part of a publication. The shared search can expect more of it."""
+    filters = [need.pattern for need in relay.wanted]
+    filters += [pattern for need in relay.wanted for _, pattern in need.elsewhere]
+    index = PrefixIndex(map(prefix_of, filters))
+    for published in {need.pattern for need in relay.published}:
+        if published is not None and published.is_topic:
+            continue
+        for number in index.along(prefix_of(published)):
+            subscribed = filters[number]
+            if subscribed is None or subscribed is published:
+                continue
+            if not is_subtree(subscribed) or len(prefix_of(subscribed)) > len(prefix_of(published)):
+                return True
+    return False
 
 
 class _Losses:

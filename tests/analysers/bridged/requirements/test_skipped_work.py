@@ -109,6 +109,22 @@ def test_indexed_classes_and_shared_failures_agree_with_the_walker(monkeypatch: 
     assert min(applied["branch failures"], applied["shared failures"]) > len(SEEDS) / 2
 
 
+def test_a_partly_subscribed_publication_keeps_its_findings_among_many_topics(monkeypatch: pytest.MonkeyPatch) -> None:
+    text = """
+momlint: 1
+brokers: [edge, hub, office]
+routing: {protocol: relay, syntax: mqtt}
+links: [{from: edge, to: hub}]
+subscriptions: [{at: hub, filter: "a/b/#"}, {at: office, filter: "a/+/c"}]
+publications: [{at: edge, filter: "a/#"}]
+"""
+    outcomes = Outcomes(relay_of(topology_of(text)), "graph")
+    outcomes.compute()
+    monkeypatch.setattr(resilience, "SHARE_FROM", 0)
+    assert [draft.witness.destination for draft in resilience.cuts(outcomes)] == ["hub"]
+    assert not outcomes.applied["branch failures"]
+
+
 @pytest.mark.parametrize(("extra", "expected"), [("", []), (', {filter: "prices.eu"}', ["prices.eu"])])
 def test_filters_behind_a_standby_need_a_search_only_if_one_is_shadowed(extra: str, expected: list[str]) -> None:
     text = estate_text("shops", 0.03).replace('{filter: "prices.>"}', '{filter: "prices.>"}' + extra)
