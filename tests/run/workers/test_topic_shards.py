@@ -203,8 +203,13 @@ def test_publications_in_blocks_give_the_serial_report_and_agree_with_the_walker
     for seed in range(count):
         deployment = replace(hubs_with_leaves(Random(seed)), tolerate={}, colours={}, takeover={})
         if seed % 2:  # Plain entries are checked as subscriptions, which need the publications.
-            entries = tuple(replace(entry, never=(), max_hops=None) for entry in deployment.entries)
+            entries = tuple(
+                replace(entry, key=entry.key.replace("#", "a"), never=(), max_hops=None) for entry in deployment.entries
+            )
             deployment = replace(deployment, entries=entries)
+        else:  # The search for unused filters needs them if no link has a standby.
+            connections = tuple(replace(link, addresses=link.addresses[:1]) for link in deployment.connections)
+            deployment = replace(deployment, connections=connections)
         file = write(deployment, tmp_path)
         engine: EngineChoice = "graph" if seed % 10 > 1 else "auto"
         serial = checked(file, None, engine)
