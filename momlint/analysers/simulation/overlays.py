@@ -12,6 +12,7 @@ from functools import cached_property
 from math import lcm
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.routed.overlay.sizes import limit_entries
 from momlint.analysers.simulation.faults import FailingElement
 from momlint.base.decimals import decimal_of
 from momlint.base.errors import UsageError
@@ -130,6 +131,7 @@ def topology_of(loaded: LoadedTopology, *, colours: bool) -> SimulatedTopology:
     one_way = next((link.id for link in topology.links if link.one_way), None)
     if one_way is not None:
         raise UsageError(f"{file}: link {one_way} is one-way, so its sender cannot detect that it has failed")
+    limit_entries(len(topology.brokers), len(topology.brokers))
     entries = [
         checked.model.simulation for checked in loaded.checked if checked.model is not None and checked.model.simulation
     ]

@@ -25,9 +25,9 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.arcs import failed_arcs, failed_hops
 from momlint.analysers.routed.overlay.exits import Exits
-from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.keys import Keys
-from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
+from momlint.analysers.routed.overlay.paths import ShortestPaths
 from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct, segment_starts
 from momlint.analysers.routed.overlay.tables import upstream
 from momlint.base.progress import announce_step
@@ -76,12 +76,6 @@ def healed_deltas(
         keys.append(healed.key[healed.changed])
         hops.append(healed.next[healed.changed])
     return np.concatenate(keys), np.concatenate(hops)
-
-
-def healed_towards(overlay: Overlay, dests: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int32]]:
-    """Return the `healed_deltas` of an overlay's colours towards some ascending destinations."""
-    solved = solve(overlay.n, overlay.arc_tail, overlay.arc_head, overlay.arc_cost, overlay.transit, dests)
-    return healed_deltas(solved, overlay.arc_link, overlay.failed_link, overlay.failed_broker, dests)
 
 
 def heal(

@@ -1,6 +1,6 @@
 """Refuse the arrays that grow with the square of a topology, before they use up the memory.
 
-The limits are fixed, so that a result does not depend on the machine. Each stands for about 4 GB, including the
+The limits are fixed, so that a result does not depend on the machine. They aim at 4 GB, including the
 temporary arrays of the checks. A *colour* is a failure scenario.
 """
 
@@ -10,9 +10,9 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 
 #: The most publisher-to-subscriber routes.
-MAX_ROUTES = 50_000_000
+MAX_ROUTES = 36_000_000
 #: The most routing entries in normal operation.
-MAX_ENTRIES = 64_000_000
+MAX_ENTRIES = 36_000_000
 #: The largest product of the colours and the links and brokers.
 MAX_STATES = 1_000_000_000
 #: The most brokers in a search for failures that holds a value for each two of them.

@@ -55,6 +55,8 @@ if TYPE_CHECKING:
 SEARCH_UP_TO = 30_000
 #: The cost of other searches in such entries: a broker or link in a colour, and an entry in a layer of a hop limit.
 _PER_ELEMENT, _PER_LAYER = 1 / 8, 15
+#: The same for each two brokers, because a connectivity search holds a set of sources for each destination.
+_PER_CELL = 1 / 1000
 #: The most pairs for each broker in a witness with non-transit brokers, and the fixed cost of that search in colours.
 _PAIRS_PER_BROKER, _SEARCH_WITH_LEAVES = 32, 50
 #: The assumed maximum of brokers that one message passes.
@@ -261,7 +263,8 @@ def _connectivity_witness(overlay: Overlay, colours: int, pairs: int) -> _Witnes
 
 def _uses_witnesses(overlay: Overlay, colours: int) -> bool:
     """Return whether a connectivity query should use witnesses: it is large, and all links are two-way."""
-    return colours * (overlay.n + overlay.links) * _PER_ELEMENT > SEARCH_UP_TO and is_two_way(overlay)
+    size = max(colours * (overlay.n + overlay.links) * _PER_ELEMENT, overlay.keys.cells * _PER_CELL)
+    return size > SEARCH_UP_TO and is_two_way(overlay)
 
 
 def _uses_leaf_witnesses(overlay: Overlay, colours: int, pairs: int) -> bool:
