@@ -61,6 +61,7 @@ function openEstate(index) {
   $("estate").value = index;
   useSheet(estate.firstExpansion);
   legend();
+  listCases();
   listFindings();
   listRows();
   const { singular, plural } = estate.noun;
@@ -156,6 +157,7 @@ function showFailure(linkNames, brokerNames) {
 function start() {
   onDrawing();
   onMatrix();
+  onCases();
   $("estate").addEventListener("change", () => openEstate(Number($("estate").value)));
   $("state").addEventListener("change", () => chooseState(Number($("state").value)));
   $("from").addEventListener("change", fromTo);

@@ -48,7 +48,7 @@ function updateOverview() {
   const ends = ({ tail, head }) => [tail, head];
   const down = [...new Set([...failed.brokers, ...failed.links.flatMap((link) => ends(estate.links[link]))])];
   const needed = [
-    ...view.ways.flatMap((way) => [...way.stops, ...(way.ends || [])]),
+    ...view.ways.flatMap((way) => way.stops),
     ...(view.pair === null ? [] : ends(estate.pairs[view.pair])),
     ...(data.findings[view.finding]?.focus || []),
   ];

@@ -6,9 +6,11 @@ route of a few scenarios. A set of publishers is an integer with one bit per bro
 
 from __future__ import annotations
 
-from collections.abc import Container, Hashable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property, reduce
+from itertools import islice, product
 from operator import or_
 from typing import Literal, NamedTuple, TypeAlias, TypeVar
 
@@ -88,23 +90,61 @@ class RouteResults(StalledRouteSearch):
     """The routes of one topology, or of its entries with some `keys`. All methods raise `TooLarge` or `ReplayError`.
 
     If the topology lacks its broken links, `declared` has them. They count for ``never``, because they can be repaired.
+
+    With `most_blocked`, `sets` starts with only that many brokers of each ``never``. `of` appends any other that a
+    message reaches, and `unlisted` counts the forbidden routes that remain, by key.
     """
 
     def __init__(
-        self, outcomes: Outcomes, keys: Container[str] | None = None, declared: Topology | None = None
+        self,
+        outcomes: Outcomes,
+        keys: Container[str] | None = None,
+        declared: Topology | None = None,
+        most_blocked: int | None = None,
     ) -> None:
         super().__init__(outcomes)
         if keys is not None:
             self.requirements = [requirement for requirement in self.requirements if requirement.topic.name in keys]
         split = split_nodes(outcomes.relay)
-        self.sets = [routes for requirement in self.requirements for routes in _sets_of(requirement, split)]
+        self.sets = [
+            routes for requirement in self.requirements for routes in _sets_of(requirement, split, most_blocked)
+        ]
+        self.unlisted: Counter[str] = Counter()
+        #: The requirements that have unlisted routes, each with the brokers of ``never`` that are listed.
+        self._shortened: dict[str, tuple[Requirement, set[int]]] = {}
+        if most_blocked is not None:
+            self._count_unlisted(most_blocked)
         self._required = RequiredStores(outcomes.relay)
         self._judge = StoreAvailability(outcomes.relay.topology, Engines(outcomes.engine), outcomes.queries)
         self._outages = domain_outages(outcomes.relay.topology.tolerate)
         self._repaired: RouteResults | None = None
         has_broken_links = declared is not None and declared.links is not outcomes.relay.topology.links
         if declared is not None and has_broken_links and any(routes.is_forbidden for routes in self.sets):
-            self._repaired = RouteResults(Outcomes(relay_of(declared), outcomes.engine), keys)
+            self._repaired = RouteResults(Outcomes(relay_of(declared), outcomes.engine), keys, most_blocked=0)
+
+    def _count_unlisted(self, most_blocked: int) -> None:
+        for requirement in self.requirements:
+            topic = requirement.topic
+            if len(topic.never) > most_blocked:
+                self._shortened[topic.name] = requirement, set(islice(topic.never, most_blocked))
+                self.unlisted[topic.name] = topic.forbidden_routes
+        for routes in self.sets:
+            if routes.is_forbidden and routes.requirement.topic.name in self._shortened:
+                self.unlisted[routes.requirement.topic.name] -= routes.publishers.bit_count()
+
+    def _list_leaks(self, scenario: Scenario, verdict: DeliveryVerdict) -> None:
+        """Append the unlisted routes to the brokers that a message or a moved publisher reaches."""
+        targets = sorted({target for target in scenario.moved.publishers.values() if target is not None})
+        for key, broker in (*verdict.leaked, *product(self._shortened, targets)):
+            if key not in self._shortened or not isinstance(broker, int):
+                continue
+            requirement, listed = self._shortened[key]
+            if broker not in listed and broker in requirement.topic.never:
+                listed.add(broker)
+                for publishers, client in _senders_of(requirement):
+                    for routes in _forbidden_sets(requirement, publishers, client, [broker]):
+                        self.sets.append(routes)
+                        self.unlisted[key] -= routes.publishers.bit_count()
 
     @cached_property
     def refusals(self) -> dict[tuple[str, str], str]:
@@ -132,6 +172,7 @@ class RouteResults(StalledRouteSearch):
             raise TooLarge
         violated = results.verdict.undelivered, stalled, results.verdict.too_far, results.verdict.too_slow
         violations = _Violations(*map(_by_receiver, violated))
+        self._list_leaks(scenario, results.verdict)
         for routes in self.sets:
             if routes.is_forbidden:
                 parts = self._forbidden(routes, scenario, results.verdict)
@@ -283,30 +324,41 @@ def _by_receiver(routes: Mapping[tuple[str, Subscriber], int]) -> dict[tuple[str
     return {(key, receiver_of(subscriber)): publishers for (key, subscriber), publishers in routes.items()}
 
 
-def _sets_of(requirement: Requirement, split: set[int]) -> Iterator[RouteSet]:
+def _sets_of(requirement: Requirement, split: set[int], most_blocked: int | None) -> Iterator[RouteSet]:
     """Yield the required and forbidden routes of a requirement, in sets that share a subscriber.
 
     The brokers that are named as publishers share a set. Each publishing client has its own sets. A broker in
     `split` has a route to itself, because a split failover separates its ends.
     """
     topic = requirement.topic
-    senders: list[tuple[int, ClientEnd | None]] = [(bit_set(topic.named_publishers), None)]
-    senders += ((1 << client.broker, client) for client in topic.clients_in("publishers"))
     readers = {client.name: client for client in topic.clients_in("never")}
-    for publishers, client in senders:
+    for publishers, client in _senders_of(requirement):
         counted = RequiredRoutes(topic.name, publishers, requirement.subscribers, from_client=client is not None)
         for subscriber in requirement.subscribers:
             local = 1 << subscriber.broker if counted.omits_local(subscriber) and subscriber.broker not in split else 0
             if publishers & ~local:
                 yield RouteSet(requirement, publishers & ~local, client, subscriber)
-        for broker in topic.never:
-            if others := publishers & ~bit_set(topic.exempt_publishers(broker)):
-                yield RouteSet(requirement, others, client, Subscriber(broker, topic.place), is_forbidden=True)
+        yield from _forbidden_sets(requirement, publishers, client, islice(topic.never, most_blocked))
         if not publishers:
             continue
         for reader in readers.values():
             subscriber = Subscriber(reader.broker, reader.place, client=reader)
             yield RouteSet(requirement, publishers, client, subscriber, is_forbidden=True)
+
+
+def _senders_of(requirement: Requirement) -> Iterator[tuple[int, ClientEnd | None]]:
+    """Yield the set of the brokers that are named as publishers, and then each publishing client with its broker."""
+    yield bit_set(requirement.topic.named_publishers), None
+    yield from ((1 << client.broker, client) for client in requirement.topic.clients_in("publishers"))
+
+
+def _forbidden_sets(
+    requirement: Requirement, publishers: int, client: ClientEnd | None, brokers: Iterable[int]
+) -> Iterator[RouteSet]:
+    topic = requirement.topic
+    for broker in brokers:
+        if others := publishers & ~bit_set(topic.exempt_publishers(broker)):
+            yield RouteSet(requirement, others, client, Subscriber(broker, topic.place), is_forbidden=True)
 
 
 def _senders(routes: RouteSet, publishers: int, moved: Mapping[int, int | None]) -> int:

@@ -55,6 +55,14 @@ def written_entries(loaded: LoadedTopology) -> WrittenEntries:
     )
 
 
+def broker_entries(loaded: LoadedTopology) -> list[WrittenEntry]:
+    """Group only the brokers. A deployed broker that the topology file also writes belongs to that file's entry."""
+    assert loaded.topology is not None
+    designed = loaded.design.brokers if loaded.design else {}
+    numbered = enumerate(loaded.topology.brokers)
+    return _grouped(loaded, (((designed.get(index) or broker).place, broker.id) for index, broker in numbered))
+
+
 def _grouped(loaded: LoadedTopology, named_places: Iterable[tuple[Place, str]]) -> list[WrittenEntry]:
     entries: dict[Place, WrittenEntry] = {}
     for index, (place, name) in enumerate(named_places):

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.bridged.fault_tolerance.resilience import interrupted_deliveries
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, scenario_of
 from momlint.analysers.bridged.propagation.outcomes import REDUCE_FROM, AnalysedClass, Outcomes
@@ -91,6 +92,9 @@ def draw(
     # List the scenarios: normal operation, the declared ones and the tolerated failures.
     scenarios = [Scenario(relay, ()), *colours_of(relay)]
     tolerated, has_more = tolerated_failures(outcomes, findings)
+    if topology.tolerate is not None:
+        # The page offers only the reported failures of machines, zones and drains.
+        picture.tolerated = "some" if has_more or topology.clusters else "all"
     if has_more:
         picture.notes.append(f"The page offers {len(tolerated):,} of the tolerated failures. The verdict covers all.")
     kinds: list[StateKind] = ["supposed"]
@@ -147,6 +151,8 @@ class _Copies:
         #: For each pair, the topic pattern and its rewritten name at the receiving broker.
         self.analysed: list[tuple[AnalysedClass, Rewritten]] = []
         self._searches = 0
+        #: The subscriptions of the latest outcomes, by broker and prefix.
+        self._wanted: tuple[Outcomes, dict[int, PrefixIndex]] | None = None
         #: Broadcasts from different origins reach the same brokers.
         self._members = cache(lambda brokers: tuple(members_of(brokers)))
 
@@ -256,11 +262,13 @@ class _Copies:
         """Return whether `broker` subscribes to a pattern that arrives as `topic`. By default, all brokers do."""
         if not outcomes.relay.wanted:
             return True
-        return any(
-            need.broker == broker
-            and (need.pattern is None or outcomes.classes.meets(analysed.topic_class, topic, need))
-            for need in outcomes.relay.wanted
-        )
+        if self._wanted is None or self._wanted[0] is not outcomes:
+            self._wanted = outcomes, defaultdict(PrefixIndex)
+            for number, need in enumerate(outcomes.relay.wanted):
+                self._wanted[1][need.broker].add(prefix_of(need.pattern), number)
+        prefix = topic.add if topic.is_fixed else analysed.topic_class.prefix(topic)
+        needs = (outcomes.relay.wanted[number] for number in self._wanted[1][broker].along(prefix))
+        return any(outcomes.classes.meets(analysed.topic_class, topic, need) for need in needs)
 
     def _delivery(self, outcomes: Outcomes, analysed: AnalysedClass, broker: int, topic: Rewritten) -> PairDelivery:
         """Describe how a pattern arrives at `broker` as `topic`: by one loop, or by a path for each copy."""

@@ -24,8 +24,9 @@ from momlint.base.clock import cpu_seconds, limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined
 from momlint.findings.masking import mask
-from momlint.findings.verdict import Condition, Standing
+from momlint.findings.verdict import Condition, Standing, State
 from momlint.tools.flow.conditions import CheckedCondition
+from momlint.tools.view.bridged_lengths import LongestRoute, longest_routes
 from momlint.tools.view.conditions import HopConditions
 from momlint.tools.view.form import DrawnPath, Pair, PairDelivery, Picture, RouteEnd, SourceLocations, Status
 from momlint.tools.view.requirements import MAX_ALL_ROUTES, MAX_ROUTES, VIOLATIONS, Traced
@@ -42,6 +43,11 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topic
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.tools.view.standbys import Standbys
+
+#: The numbers of requirements whose paths are drawn and whose budgets are measured, times the scenarios.
+_MAX_PATHS, _MAX_MEASURED = 1_500, 20_000
+#: Of the brokers in ``never`` that no message reaches, the page lists this many over all requirements.
+_MAX_BLOCKED = 2_000
 
 T = TypeVar("T")
 _STATUSES: Final[dict[Result, Status]] = {
@@ -78,7 +84,8 @@ class BridgedRoutes:
         working: Relay,
     ) -> None:
         self._loaded, self._picture, self._places, self._standbys = loaded, picture, places, standbys
-        self._results = RouteResults(Outcomes(working, "graph"), declared=declared.topology)
+        most_blocked = max(1, _MAX_BLOCKED // max(1, len(declared.topology.topics)))
+        self._results = RouteResults(Outcomes(working, "graph"), declared=declared.topology, most_blocked=most_blocked)
         self._sets = self._results.sets
         self._conditions = HopConditions(picture, loaded, places)
 
@@ -91,24 +98,80 @@ class BridgedRoutes:
         for state, scenario in enumerate(scenarios):
             if (result := _within(deadline, partial(self._results.of, scenario))) is not None:
                 results[state] = result
-        chosen = self._chosen(records, results)
+        for result in results.values():
+            # A later scenario may have added the routes on which it leaks.
+            result.publishers += ({"blocked": routes.publishers} for routes in self._sets[len(result.publishers) :])
+        keys = self._most_useful_first(records)
+        longest = self._longest(scenarios, results, keys, seconds)
+        chosen = self._chosen(records, results, longest)
+        with_paths = self._worth_paths(keys, chosen, len(results))
         drawn = [route for routes in chosen.values() for route in routes]
         deadline = cpu_seconds() + seconds
         deliveries: dict[int, dict[_Route, PairDelivery]] = {}
         for state, result in results.items():
-            with_paths = _within(deadline, partial(self._deliveries, scenarios[state], result, drawn, has_paths=True))
-            deliveries[state] = with_paths or self._deliveries(scenarios[state], result, drawn, has_paths=False)
+            deliveries[state] = self._deliveries(scenarios[state], result, drawn, has_paths=False)
+            draw_paths = partial(self._deliveries, scenarios[state], result, with_paths, has_paths=True)
+            deliveries[state] |= _within(deadline, draw_paths) or {}
         for state in range(len(scenarios)):
             self._picture.states[state] = self._picture.states[state]._replace(lacks_routes=state not in results)
         counts = self._counts(results)
         topics = {topic.name: number for number, topic in enumerate(self._picture.topics) if not topic.is_example}
         for key, routes in chosen.items():
             topic_indices = (topics[key],) if key in topics else ()
+            lengths = {
+                state: (tuple(route.length for route in measured), routes.index(_tightest(measured)))
+                for state, measured in longest[key].items()
+            }
             yield Traced(
                 records[key],
                 [self._pair(route, records[key], topic_indices, deliveries) for route in routes],
                 counts[key],
+                lengths,
             )
+
+    def _most_useful_first(self, records: Mapping[str, RequirementState]) -> list[str]:
+        """Order the keys: those that do not hold come first, and the entries of ``topics`` take turns."""
+        turns: Counter[tuple[str, int]] = Counter()
+        ranks = {}
+        for key in sorted(records.keys() & {entry.topic.name for entry in self._results.requirements}):
+            record = records[key]
+            turns[record.file, record.line] += 1
+            ranks[key] = record.state is State.HOLDS, turns[record.file, record.line]
+        return sorted(ranks, key=ranks.__getitem__)
+
+    def _worth_paths(self, keys: Sequence[str], chosen: Mapping[str, Sequence[_Route]], scenarios: int) -> list[_Route]:
+        """Return the routes whose paths to draw in a number of `scenarios`."""
+        most = max(MAX_ROUTES, _MAX_PATHS // max(1, scenarios))
+        if len(keys) > most:
+            self._picture.notes.append(f"The page has the paths of {most:,} of {len(keys):,} requirements.")
+        return [route for key in keys[:most] for route in chosen[key]]
+
+    def _longest(
+        self, scenarios: Sequence[Scenario], results: Mapping[int, ScenarioResults], keys: Sequence[str], seconds: float
+    ) -> dict[str, dict[int, list[LongestRoute]]]:
+        """Return the longest route for each budget, by key and then by state."""
+        by_key = {entry.topic.name: entry for entry in self._results.requirements}
+        ordered = (by_key[key] for key in keys)
+        budgeted = [entry for entry in ordered if entry.topic.has_latency_budget or entry.topic.max_hops is not None]
+        longest: dict[str, dict[int, list[LongestRoute]]] = defaultdict(dict)
+        if not budgeted or not results:
+            return longest
+        deadline, most = cpu_seconds() + seconds, _MAX_MEASURED // len(results)
+        is_whole = len(budgeted) <= most
+        for state, result in results.items():
+            measure = partial(longest_routes, self._results, budgeted[:most], replace(scenarios[state]), result)
+            measured = _within(deadline, measure)
+            if measured is None:
+                is_whole = False
+                if self._picture.states[state].is_tolerated:
+                    self._picture.tolerated = "some"
+                continue
+            for key, routes in measured.items():
+                if routes:
+                    longest[key][state] = routes
+        if not is_whole:
+            self._picture.notes.append("The table of topics omits some latencies and hops: they are too costly.")
+        return longest
 
     def _counts(self, results: Mapping[int, ScenarioResults]) -> dict[str, dict[int, Counter[Status]]]:
         """Count the routes with each status, by requirement and then by scenario."""
@@ -117,12 +180,17 @@ class BridgedRoutes:
             for routes, by_result in zip(self._sets, result.publishers, strict=True):
                 for name, publishers in by_result.items():
                     counts[routes.requirement.topic.name][state][_STATUSES[name]] += publishers.bit_count()
+            for key, blocked in (+self._results.unlisted).items():
+                counts[key][state]["blocked"] += blocked
         return counts
 
     def _chosen(
-        self, records: Mapping[str, RequirementState], results: Mapping[int, ScenarioResults]
+        self,
+        records: Mapping[str, RequirementState],
+        results: Mapping[int, ScenarioResults],
+        longest: Mapping[str, Mapping[int, Sequence[LongestRoute]]],
     ) -> dict[str, list[_Route]]:
-        """Choose the routes to draw: a violated route of each scenario, the other violated ones, and then any."""
+        """Choose the routes to draw: a violated and the longest one of each scenario, other violated ones, then any."""
         examples: dict[tuple[str, int], _Route] = {}
         violated = [0] * len(self._sets)  # For each set, the publishers whose route is violated in any scenario.
         for state, result in results.items():
@@ -135,6 +203,8 @@ class BridgedRoutes:
         chosen: dict[str, dict[_Route, None]] = {entry.topic.name: {} for entry in self._results.requirements}
         for (key, _), route in examples.items():
             chosen[key][route] = None
+        for key, by_state in longest.items():
+            chosen[key] |= dict.fromkeys(map(_tightest, by_state.values()))
 
         # Fill each requirement's share of the page.
         max_routes = min(MAX_ROUTES, max(1, MAX_ALL_ROUTES // max(1, len(chosen))))
@@ -302,6 +372,12 @@ class BridgedRoutes:
 
     def _name(self, broker: int) -> str:
         return self._picture.brokers[broker].id
+
+
+def _tightest(measured: Sequence[LongestRoute]) -> _Route:
+    """Return the route that leaves its budget the least room."""
+    _, number, source = max(measured, key=lambda route: route.length.load)
+    return _Route(number, source)
 
 
 def _within(deadline: float, compute: Callable[[], T]) -> T | None:

@@ -23,17 +23,15 @@ from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
     from momlint.findings import Place, Position
-    from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology
     from momlint.readers.inputs.opened import Opened
+    from momlint.tools.view.results import DrawnRequirement
 
 #: The outcome for a message: delivered, rerouted, lost, no path left, duplicated, looping, or exempt in the scenario.
 #: The route of a requirement can also be over a budget, forbidden and blocked, forbidden and open, or not proved.
 Status: TypeAlias = Literal[
     "ok", "moved", "lost", "cut", "many", "endless", "exempt", "late", "blocked", "leaks", "open"
 ]
-#: The result of a requirement in one scenario. ``open`` means that the verdict neither proves nor refutes it there.
-Result: TypeAlias = Literal["holds", "fails", "exempt", "open"]
 LinkKind: TypeAlias = Literal["", "standby", "dead-letter"]
 Shape: TypeAlias = Literal["broker", "member", "client", "topic", "queue", "exchange", "function", "resource"]
 #: The origin of a failure scenario: declared by name (``colour``), required by ``tolerate`` (``promised``), or
@@ -361,6 +359,8 @@ class DrawnScenario(NamedTuple):
     faults: tuple[tuple[int, ...], tuple[int, ...]] | None = None
     accepts_cuts: bool = False
     cut_off: tuple[tuple[int, int], ...] = ()
+    #: Whether something fails, and ``tolerate`` covers that.
+    is_tolerated: bool = False
 
 
 class DrawnPath(NamedTuple):
@@ -420,27 +420,6 @@ class Pair:
     is_covered: bool = False
 
 
-class RequirementSummary(NamedTuple):
-    """The result of a requirement in one scenario. `example` is its worst route, or -1."""
-
-    result: Result
-    says: str
-    example: int = -1
-
-
-class DrawnRequirement(NamedTuple):
-    """The routes of an entry of the verdict, as indices into `Picture.pairs` followed by `Picture.routes`.
-
-    `usual` and `others` are as in `Pair`. `omitted` counts the routes that the page does not show.
-    """
-
-    record: RequirementState
-    routes: tuple[int, ...]
-    usual: RequirementSummary
-    others: dict[int, RequirementSummary]
-    omitted: int = 0
-
-
 @dataclass(slots=True)
 class Picture(Sheet):
     """The diagram of one topology, in the layout without expanded brokers. `expansions` holds the other layouts.
@@ -463,6 +442,10 @@ class Picture(Sheet):
     notes: list[str] = field(default_factory=list)
     routes: list[Pair] = field(default_factory=list)
     requirements: list[DrawnRequirement] = field(default_factory=list)
+    #: How many of the tolerated failures `states` holds. ``none`` means that the topology tolerates none.
+    tolerated: Literal["none", "some", "all"] = "none"
+    #: Whether brokers may choose a longer path than the measured one.
+    has_longer_paths: bool = False
     #: The number of routes with each status, by scenario.
     route_counts: dict[int, Counter[Status]] = field(default_factory=dict)
     conditions: list[DrawnCondition] = field(default_factory=list)
@@ -491,6 +474,10 @@ class Picture(Sheet):
     def declared_links(self) -> int:
         """Count the links other than standby links."""
         return sum(link.kind != "standby" for link in self.links)
+
+    def route(self, index: int) -> Pair:
+        """Return an item of `pairs` followed by `routes`."""
+        return self.pairs[index] if index < len(self.pairs) else self.routes[index - len(self.pairs)]
 
     def condition(self, condition: DrawnCondition) -> int:
         """Return the index of a condition, and add the condition if it is new."""
@@ -528,6 +515,7 @@ class SourceLocations:
         self._units = {id(loaded): unit for unit in units for loaded in unit.topologies}
         self.spots: list[tuple[str, int]] = []
         self._index: dict[tuple[str, int], int] = {}
+        self._positions: dict[tuple[int, Place], tuple[str, Position]] = {}
 
     def unit_of(self, loaded: LoadedTopology) -> Opened | None:
         """Return the input that a topology was read from."""
@@ -542,10 +530,13 @@ class SourceLocations:
 
     def position(self, loaded: LoadedTopology, place: Place) -> tuple[str, Position]:
         """Return where `place` starts. For embedded text, that is a position in the enclosing file."""
-        file, span, _ = loaded.locate(place)
-        if id(loaded) in self._units:
-            file, span = real_location(self._units[id(loaded)], file, span)
-        return file, span.start
+        key = id(loaded), place
+        if key not in self._positions:
+            file, span, _ = loaded.locate(place)
+            if id(loaded) in self._units:
+                file, span = real_location(self._units[id(loaded)], file, span)
+            self._positions[key] = file, span.start
+        return self._positions[key]
 
     def at(self, file: str, line: int) -> int:
         """Return the index of a source line, and add the line if it is new."""

@@ -19,12 +19,13 @@ from momlint.readers.inputs.opened import without_included
 from momlint.readers.inputs.units import units_of
 from momlint.source.collector import collector_paused
 from momlint.tools.view.arranging import arrange
+from momlint.tools.view.cases import add_worst_cases
 from momlint.tools.view.clients import add_clients
 from momlint.tools.view.form import DrawOptions, Focus, Picture, SourceLocations
 from momlint.tools.view.merging import merged
 from momlint.tools.view.overview import add_broker_sets
 from momlint.tools.view.parts import add_parts
-from momlint.tools.view.requirements import add_routed_requirements, records_of
+from momlint.tools.view.requirements import records_of
 from momlint.tools.view.showing import Index, focus_of, mark_faults
 
 if TYPE_CHECKING:
@@ -79,6 +80,8 @@ class PageContent(NamedTuple):
     repeats: Sequence[tuple[int, Finding]] = ()
     #: For each diagram, the name of its deployment in the verdict, or an empty string.
     deployment_names: Sequence[str] = ()
+    #: For each diagram, all the findings of its input, including those that the report hides.
+    unfiltered: Sequence[Sequence[Finding]] = ()
 
     @property
     def topologies(self) -> list[LoadedTopology]:
@@ -128,6 +131,7 @@ def gather(
         if (own := deployed.get(_identity(repeat))) is not None and own != owner
     ]
     drawn = networks[:MAX_TOPOLOGIES]
+    result_of = {id(loaded): result for unit, result in checked for loaded in unit.topologies}
     content = PageContent(
         report=report,
         pictures=[],
@@ -136,6 +140,7 @@ def gather(
         networks=drawn,
         repeats=repeats,
         deployment_names=_deployment_names(checked, drawn, report),
+        unfiltered=[result_of[id(parts[0])].findings for parts in drawn],
     )
     for number in range(len(content.networks)):
         progress(f"drawing topology {number + 1} of {len(content.networks)}")
@@ -259,6 +264,7 @@ def _diagram(
         groups = {group.name for topology in topologies for group in topology.groups}
         picture = merged(opened.network_name(topologies[0]), pictures, groups)
     mark_faults(picture, findings)
+    add_worst_cases(picture, findings, report, content.unfiltered[number])
     if picture.brokers and opened is not None:
         indices = count()
         brokers = [{broker.id: next(indices) for broker in topology.brokers} for topology in topologies]
@@ -266,7 +272,7 @@ def _diagram(
         add_clients(picture, opened, numbered, findings)
         for loaded, own_brokers in numbered:
             add_parts(picture, opened, loaded, own_brokers, findings)
-    is_written = len(parts) == 1 and (opened is None or opened.deployment is None)
+    is_written = len(parts) == 1 and (opened is None or opened.deployment is None or parts[0].design is not None)
     add_broker_sets(picture, parts[0] if is_written else None)
     errors = [finding for finding in findings if finding.severity == "error"]
     arrange(picture, focus_of(errors[0], Index(picture)) if errors and picture.broker_sets else Focus())
@@ -304,9 +310,9 @@ def _picture(
             for witness in witnesses
             if witness.destination is not None and (witness.source is not None or witness.walk)
         }
-        picture = routed.draw(loaded, {*pairs, *wanted}, places, sight)
-        routed.accept_cuts(picture, findings, topology)
-        add_routed_requirements(picture, records)
+        picture = routed.draw(
+            loaded, {*pairs, *wanted}, places, sight, findings=findings, records=records, seconds=seconds
+        )
     elif "delivery" in names:
         from momlint.tools.view import sites
 

@@ -14,16 +14,15 @@ from typing import NamedTuple
 from momlint.tools.view.form import (
     DrawnFlows,
     DrawnPath,
-    DrawnRequirement,
     DrawnScenario,
     Pair,
     PairDelivery,
     Picture,
-    RequirementSummary,
     RouteEnd,
     StateKind,
 )
 from momlint.tools.view.requirements import describe_scenarios
+from momlint.tools.view.results import DrawnRequirement, RequirementSummary
 
 
 class _ScenarioKey(NamedTuple):
@@ -50,6 +49,8 @@ def merged(name: str, pictures: Sequence[Picture], groups: Collection[str]) -> P
     has_failures = [any(state.kind != "supposed" for state in picture.states) for picture in pictures]
     if any(has_failures) and not all(has_failures):
         whole.notes.append("The scenarios omit the failures of brokers that are not connected to any required route.")
+    if any(picture.tolerated != "none" for picture in pictures):
+        whole.tolerated = "some" if any(picture.tolerated == "some" for picture in pictures) else "all"
     describe_scenarios(whole)
     return whole
 

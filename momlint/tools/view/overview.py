@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.name_patterns import VARIABLE
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
-from momlint.model.topology.written_entries import written_entries
+from momlint.model.topology.written_entries import broker_entries
 from momlint.tools.view.form import BrokerSet, DrawnLink, Focus, Picture
 from momlint.tools.view.grouping import FEW_BROKERS, common_text, filter_shape, groups
 from momlint.tools.view.labels import Label, label_of, shortened
@@ -51,7 +51,7 @@ def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
     """Give a large diagram its broker sets. `loaded` is its topology, if a topology file declares the brokers."""
     if len(picture.brokers) <= FEW_BROKERS or picture.clients or picture.parts or picture.kind == "sites":
         return
-    entries = written_entries(loaded).brokers if loaded else []
+    entries = broker_entries(loaded) if loaded else []
     for entry in entries:
         _add_set(picture, entry.label, entry.members, parent=-1)
     in_entries = {member for brokers in picture.broker_sets for member in brokers.members}

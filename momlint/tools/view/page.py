@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
     from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture
     from momlint.tools.view.gathering import PageContent
+    from momlint.tools.view.results import WorstCase
 
 #: The maximum number of characters shown of a source line.
 _LONGEST = 400
@@ -44,6 +45,7 @@ _SCRIPTS = (
     "topics",
     "panels",
     "requirements",
+    "cases",
     "matrix",
     "parts",
     "overview",
@@ -229,6 +231,7 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
             number, requirement = drawn[id(record)]
             entry |= {"estate": number, "routes": requirement.routes, "omitted": requirement.omitted}
             entry |= {"usual": requirement.usual, "others": requirement.others}
+            entry["worst"] = requirement.worst and _set_fields(requirement.worst)
         entries.append(entry)
     return entries
 
@@ -253,12 +256,13 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
         "partLinks": [link._asdict() for link in picture.part_links],
         "conditions": picture.conditions,
         "flows": picture.flows._asdict() if picture.flows else None,
+        "hasLongerPaths": picture.has_longer_paths,
         "needed": picture.needed,
         "notes": picture.notes,
         "brokers": [broker._asdict() for broker in picture.brokers],
         "links": [link._asdict() for link in picture.links],
         "topics": [topic._asdict() for topic in picture.topics],
-        "states": [_state(state) for state in picture.states],
+        "states": [_set_fields(state) for state in picture.states],
         # Lists are smaller than objects, and there are many paths.
         "ways": [list(path) for path in picture.ways],
         "pairs": [*map(_pair, picture.pairs)],
@@ -294,10 +298,10 @@ def _sheet(sheet: Sheet) -> dict[str, Any]:
     return data | {"clientBoxes": [box._asdict() for box in sheet.client_boxes], "clientConnectors": connectors}
 
 
-def _state(state: DrawnScenario) -> dict[str, Any]:
-    """Serialise a scenario without its unset fields, to keep the page small."""
-    defaults = state._field_defaults
-    return {key: value for key, value in state._asdict().items() if key not in defaults or value != defaults[key]}
+def _set_fields(record: DrawnScenario | WorstCase) -> dict[str, Any]:
+    """Serialise a record without its unset fields, to keep the page small."""
+    defaults = record._field_defaults
+    return {key: value for key, value in record._asdict().items() if key not in defaults or value != defaults[key]}
 
 
 def _add_coverage(topologies: Sequence[dict[str, Any]], gathered: PageContent) -> None:

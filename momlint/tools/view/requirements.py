@@ -8,13 +8,15 @@ A route is drawn as delivering or as violated only if the verdict agrees. Otherw
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.phrasing import counted, joined
 from momlint.findings.verdict import RequirementState, State
-from momlint.tools.view.form import DrawnRequirement, Pair, PairDelivery, Picture, RequirementSummary, Result, Status
+from momlint.tools.view.form import Pair, PairDelivery, Picture, Status
+from momlint.tools.view.results import DrawnRequirement, Length, RequirementSummary, Result
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -43,6 +45,8 @@ class Traced(NamedTuple):
     record: RequirementState
     routes: Sequence[Pair]
     counts: Mapping[int, Counter[Status]]
+    #: By scenario, the longest routes against the budgets, and the position in `routes` of the one with least room.
+    longest: Mapping[int, tuple[tuple[Length, ...], int]] = MappingProxyType({})
 
 
 def records_of(
@@ -61,9 +65,14 @@ def records_of(
     return records
 
 
+def is_over_budget(record: RequirementState) -> bool:
+    """Return whether a finding says that a requirement exceeds its latency or hop budget."""
+    return any(evidence.code in ("MOM601", "MOM602") for evidence in record.findings)
+
+
 def add_requirements(picture: Picture, requirements: Iterable[Traced]) -> None:
     """Add requirements and their routes to a diagram that has all its pairs, and sum up each scenario."""
-    for record, routes, counts in requirements:
+    for record, routes, counts, longest in requirements:
         first = len(picture.pairs) + len(picture.routes)
         picture.routes += routes
         is_located = _is_located(picture, counts)
@@ -77,7 +86,11 @@ def add_requirements(picture: Picture, requirements: Iterable[Traced]) -> None:
         for scenario, scenario_counts in counts.items():
             restated = _restated_counts(scenario_counts, agreed[scenario])
             picture.route_counts.setdefault(scenario, Counter()).update(restated)
-            summaries[scenario] = _summary(restated, _worst(dict(enumerate(routes, first)), scenario))
+            lengths, tightest = longest.get(scenario, ((), 0))
+            # Among the routes with the worst status, the first one is the example.
+            candidates = {first + tightest: routes[tightest]} if routes else {}
+            candidates.update(enumerate(routes, first))
+            summaries[scenario] = _summary(restated, _worst(candidates, scenario))._replace(lengths=lengths)
         usual = summaries.get(0, RequirementSummary("open", "The routes are too many to trace."))
         others = {scenario: summary for scenario, summary in summaries.items() if summary != usual}
         omitted = counts[0].total() - len(routes) if 0 in counts else 0
@@ -93,46 +106,26 @@ def describe_scenarios(picture: Picture) -> None:
             picture.states[scenario] = picture.states[scenario]._replace(says=f"Requirements: {_words(total)}.")
 
 
-def add_routed_requirements(picture: Picture, records: Mapping[str, RequirementState]) -> None:
-    """Add the requirements of a routed topology, whose routes are the pairs that need a topic."""
-    routes: dict[int, dict[int, Pair]] = defaultdict(dict)
-    for number, pair in enumerate(picture.pairs):
-        for topic_number in pair.topics:
-            routes[topic_number][number] = pair
-    room = MAX_ALL_ROUTES
-    for number, topic in enumerate(picture.topics):
-        topic_routes, record = routes[number], records.get(topic.name)
-        if record is None or not topic_routes or len(topic_routes) > min(room, MAX_ROUTES):
-            continue
-        room -= len(topic_routes)
-        scenarios = sorted({0, *(scenario for pair in topic_routes.values() for scenario in pair.others)})
-        counts = {
-            scenario: Counter(_routed_status(picture, pair, scenario, number) for pair in topic_routes.values())
-            for scenario in scenarios
-        }
-        is_located = _is_located(picture, counts)
-        summaries = {}
-        for scenario in scenarios:
-            agreed = _agreeing(record, picture, scenario, is_located=is_located)
-            ranks = {
-                index: _RANKS[_routed_status(picture, pair, scenario, number)] for index, pair in topic_routes.items()
-            }
-            summaries[scenario] = _summary(
-                _restated_counts(counts[scenario], agreed), min(ranks, key=ranks.__getitem__)
-            )
-        others = {scenario: summary for scenario, summary in summaries.items() if summary != summaries[0]}
-        omitted = max(0, record.routes - len(topic_routes))
-        picture.requirements.append(DrawnRequirement(record, tuple(topic_routes), summaries[0], others, omitted))
+def agreed_summaries(
+    picture: Picture, record: RequirementState, counts: Mapping[int, Counter[Status]]
+) -> dict[int, RequirementSummary]:
+    """Sum up the routes of a requirement in each scenario, as far as the verdict supports them. Give no example."""
+    is_located = _is_located(picture, counts)
+    summaries = {}
+    for scenario, statuses in counts.items():
+        agreed = _agreeing(record, picture, scenario, is_located=is_located)
+        summaries[scenario] = _summary(_restated_counts(statuses, agreed), -1)
+    return summaries
 
 
-def _routed_status(picture: Picture, pair: Pair, scenario: int, topic: int | None = None) -> Status:
-    """Return the status of a route, for one topic or for the tightest of their budgets.
+def _routed_status(picture: Picture, pair: Pair, scenario: int) -> Status:
+    """Return the status of a route, for the tightest budget of its topics.
 
     An end without a working broker exempts it. So does an accepted cut, unless ``takeover`` has moved an end.
     """
     delivery, shown = pair.others.get(scenario, pair.usual), picture.states[scenario]
     if delivery.status == "late":
-        return "late" if topic is None or topic in delivery.late else "ok"
+        return "late"
     if delivery.status != "cut":
         return "lost" if delivery.status == "lost" else "ok"
     is_down = not picture.ways[delivery.ways[0]].stops

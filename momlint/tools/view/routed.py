@@ -6,9 +6,10 @@ is the index of a scenario in the routing model, and a *state* is its index in t
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property, partial
+from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -19,21 +20,26 @@ from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.following import reached_from, walk
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
 from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
 from momlint.analysers.routed.walk_ends import end_of, have_failed, link_of, served_ends
 from momlint.base.decimals import written
-from momlint.model.topology.takeover import ROLES, server_of
+from momlint.model.topology.takeover import ROLES, server_of, targets_of
 from momlint.report.changes import describe_overruns
 from momlint.tools.view.drawing import add_topics, drawn
 from momlint.tools.view.form import DrawnPath, DrawnScenario, DrawOptions, Pair, PairDelivery, Picture, SourceLocations
+from momlint.tools.view.routed_results import MAX_REQUIREMENTS, RoutedResults, summed_topics
+from momlint.tools.view.routed_worst import add_longest_routes
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.uplinks.network import UplinkPath
     from momlint.findings import Finding
+    from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topic, Topology
 
 #: The maximum number of pairs in a page, and of pairs times scenarios.
 MAX_PAIRS = 4_000
@@ -46,6 +52,8 @@ FEW_DELIVERIES = 60_000
 FEW_AT_ONCE = 3
 #: The maximum number of `tolerate` scenarios to list.
 MAX_PROMISED = 2_000
+#: If they are too many, the page offers this many.
+_SAMPLED = 6
 
 
 def draw(
@@ -53,10 +61,15 @@ def draw(
     witnessed: Collection[tuple[str, str]],
     places: SourceLocations,
     sight: DrawOptions = DrawOptions(),  # noqa: B008 - it is a tuple
+    *,
+    findings: Sequence[Finding] = (),
+    records: Mapping[str, RequirementState] = MappingProxyType({}),
+    seconds: float = QUESTION_SECONDS,
 ) -> Picture:
     """Build the diagram of a routed topology. `witnessed` names the broker pairs that findings refer to.
 
     The failure in `sight` gets a scenario, unless the topology has recovery routes that do not cover it.
+    `records` holds the results of the requirements, and `seconds` limits the search for their worst failures.
     """
     topology = loaded.topology
     assert topology is not None
@@ -65,9 +78,16 @@ def draw(
     needs = Needs.of(len(topology.brokers), topology.topics)
     supposed = None if sight.failure is None else FailedElements(*sight.failure)
     states, beyond, start = _states(loaded, picture, needs, places, supposed, sight.most)
+    if picture.tolerated == "some" and sight.most is None:
+        known = {FailedElements(state.links, state.brokers) for state in states}
+        sampled = [failure for failure in _sampled_failures(topology, findings) if failure not in known]
+        beyond += sampled
+        states += (DrawnScenario(_named(topology, failure), "promised", *failure) for failure in sampled)
+        picture.notes.append(f"The page offers {len(sampled)} of the tolerated failures. The verdict covers all.")
     # Normal operation is the first scenario.
     order = [start, *(number for number in range(len(states)) if number != start)]
     picture.states = [_with_takeovers(topology, states[number]) for number in order]
+    _classify_states(picture, findings, topology)
     picture.needed = bool(topology.topics)
     if sight.most is not None and len(states) * _most_pairs(topology, needs) > sight.most:
         # There are too many paths. Trace only normal operation and the simulated failure.
@@ -83,32 +103,70 @@ def draw(
             # Compute next hops only for the scenarios that are traced.
             topology = replace(topology, colours=(), colours_declared=False)
             simulated = [FailedElements(states[number].links, states[number].brokers) for number in followed[1:]]
-            overlay = build(topology, needs, simulated)[0]
+            overlay = build(topology, needs, simulated, routed=())[0]
             colours = [followed.index(number) if number in followed else -1 for number in order]
         else:
             overlay = build(topology, needs)[0]
             colours = [number if number in followed else -1 for number in order]
     else:
-        overlay, colours = build(topology, needs, beyond)[0], order
+        overlay, colours = build(topology, needs, beyond, routed=())[0], order
+    topics = summed_topics(topology, records)
     tracer = _PathTracer(loaded, picture, overlay, needs, order=colours, places=places, most=sight.most)
-    tracer.run(witnessed, sight.before)
+    results = tracer.run(witnessed, topics, sight.before)
+    for number, state in enumerate(picture.states):
+        if state.is_tolerated and topology.unprotected:
+            picture.states[number] = state._replace(cut_off=_cut_off(picture, topology, number))
+    if results is not None:
+        results.add_requirements(records)
+    if len(records) > MAX_REQUIREMENTS:
+        picture.notes.append(f"The table of topics has the worst {len(topics):,} of {len(records):,} requirements.")
+    # The studio redraws after each edit, so it does not repeat the search of the check.
+    if picture.tolerated == "some" and sight.most is None:
+        add_longest_routes(picture, topology, overlay, topics, seconds)
     return picture
 
 
-def accept_cuts(picture: Picture, findings: Sequence[Finding], topology: Topology) -> None:
-    """Mark the routes without a path that are exempt: in accepted scenarios, and at unprotected brokers."""
+def _with_paths(topology: Topology, overlay: Overlay, pairs: Iterable[tuple[int, int]]) -> Overlay:
+    """Add the next hops that some pairs need, wherever failover moves their ends."""
+    sources, dests = [], []
+    for publisher, subscriber in pairs:
+        for source in (publisher, *targets_of(topology.takeover, publisher, "publishers")):
+            for dest in (subscriber, *targets_of(topology.takeover, subscriber, "subscribers")):
+                sources.append(source)
+                dests.append(dest)
+    return with_routes(overlay, dests, sources)
+
+
+def _sampled_failures(topology: Topology, findings: Sequence[Finding]) -> list[FailedElements]:
+    """Choose a few tolerated failures: those that findings name, and then some from all parts of the file."""
+    assert topology.tolerate is not None
+    elements = Elements.of(topology)
+    links = {link.id: number for number, link in enumerate(topology.links)}
+    brokers = {broker.id: number for number, broker in enumerate(topology.brokers)}
+    failures: list[tuple[Collection[int], Collection[int]]] = []
+    for finding in findings:
+        cut = finding.witness.cut if finding.witness and finding.severity == "error" else ()
+        failure = [links[name] for name in cut if name in links], [brokers[name] for name in cut if name in brokers]
+        if any(failure) and elements.promises(topology.tolerate, *failure):
+            failures.append(failure)
+    single = [elements.kills([element]) for element in elements.within(topology.tolerate)]
+    of_brokers = [failure for failure in single if failure[1]]
+    for candidates in (of_brokers, single):
+        failures += candidates[:: 2 * len(candidates) // _SAMPLED + 1]
+    distinct = dict.fromkeys(FailedElements(*(tuple(sorted(part)) for part in failure)) for failure in failures)
+    return [*distinct][:_SAMPLED]
+
+
+def _classify_states(picture: Picture, findings: Sequence[Finding], topology: Topology) -> None:
+    """Mark the tolerated failures, and the other colours in which a route without a path is exempt."""
     errors = (finding for finding in findings if finding.severity == "error" and finding.code in ("MOM503", "MOM506"))
     reported = {finding.data.get("colour") for finding in errors}
     elements = Elements.of(topology)
     for number, state in enumerate(picture.states):
-        if state.kind != "colour" or state.name in reported:
-            continue
-        if topology.tolerate is None or not elements.promises(topology.tolerate, state.links, state.brokers):
+        if topology.tolerate is not None and elements.promises(topology.tolerate, state.links, state.brokers):
+            picture.states[number] = state._replace(is_tolerated=bool(state.links or state.brokers))
+        elif state.kind == "colour" and state.name not in reported:
             picture.states[number] = state._replace(accepts_cuts=True)
-    if topology.tolerate is not None and topology.unprotected:
-        for number, state in enumerate(picture.states):
-            if elements.promises(topology.tolerate, state.links, state.brokers):
-                picture.states[number] = state._replace(cut_off=_cut_off(picture, topology, number))
 
 
 def _cut_off(picture: Picture, topology: Topology, scenario: int) -> tuple[tuple[int, int], ...]:
@@ -166,6 +224,7 @@ def _states(
         states.append(DrawnScenario("", "supposed", (), ()))
     known = {FailedElements(state.links, state.brokers) for state in states}
     extra: list[FailedElements] = []
+    picture.tolerated = "none" if topology.tolerate is None else "all"
     # Recovery routes exist only for the declared scenarios. Without them, any failure can be traced.
     if topology.recovery_rows is None:
         if supposed is not None and supposed not in known:
@@ -182,18 +241,17 @@ def _states(
         # Add the tolerated failures, and then all single failures. Each group is added only if it fits as a whole.
         single = [FailedElements((link,)) for link in range(len(topology.links))]
         single += [FailedElements((), (broker,)) for broker in range(len(topology.brokers))]
+        listed = {*known, *tolerated_failures}
         for kind, failures in (
             ("promised", tolerated_failures),
-            ("supposed", [failure for failure in single if failure not in {*known, *tolerated_failures}]),
+            ("supposed", [failure for failure in single if failure not in listed]),
         ):
-            if len(states) + len(failures) > most_states:
-                description = (
-                    "failure scenarios from `tolerate`"
-                    if kind == "promised"
-                    else "failures of single links and brokers"
-                )
+            if kind == "promised" and failures and len(states) + len(failures) > most_states:
+                picture.tolerated = "some"
+                continue
+            if kind == "supposed" and (picture.tolerated == "some" or len(states) + len(failures) > most_states):
                 instead = "" if most is None else " Simulate a failure to see its effect."
-                picture.notes.append(f"{len(failures):,} {description} are not shown: there are too many.{instead}")
+                picture.notes.append(f"The failures of single links and brokers are too many to show.{instead}")
                 continue
             extra += failures
             states += [
@@ -210,7 +268,7 @@ def _tolerated_by(topology: Topology, picture: Picture) -> list[FailedElements]:
         return []
     number = count_tolerated(len(topology.links), len(topology.brokers), tolerance, len(topology.groups))
     if number > MAX_PROMISED:
-        picture.notes.append(f"{number:,} failure scenarios from `tolerate` are not shown: there are too many.")
+        picture.tolerated = "some"
         return []
     return list(tolerated(len(topology.links), len(topology.brokers), tolerance, groups_of(topology)))
 
@@ -245,25 +303,42 @@ class _PathTracer:
         self.places = places
         self.most = most
         self._topics = {topic.name: number for number, topic in enumerate(picture.topics)}
+        self._link_of = cache(partial(link_of, overlay))
         self._lines: dict[tuple[int, int], int] = {}
         self._reached: dict[tuple[int, int], set[int]] = {}
 
-    def run(self, witnessed: Collection[tuple[str, str]], before: Picture | None) -> None:
-        """Trace every pair in normal operation and in the scenarios that affect it. Reuse the paths of `before`."""
+    def run(
+        self, witnessed: Collection[tuple[str, str]], topics: Sequence[Topic], before: Picture | None
+    ) -> RoutedResults | None:
+        """Trace every pair in normal operation and in the scenarios that affect it. Reuse the paths of `before`.
+
+        Return the results of `topics`, if there are any. Their worst routes become pairs too.
+        """
+        keys, broker_count = self.overlay.keys, self.overlay.n
         ends = self._pairs(witnessed) if before is None else [(pair.tail, pair.head) for pair in before.pairs]
-        routes = np.array([self.overlay.keys.pair(tail, head) for tail, head in ends], np.int64)
+        required = Needs.of(broker_count, topics, range(broker_count)).pairs
+        routes = np.union1d(required, np.array([keys.pair(*pair) for pair in ends], np.int64))
+        self.overlay = _with_paths(self.topology, self.overlay, map(keys.split_pair, routes.tolist()))
         outcomes = RouteOutcomes(self.topology, self.overlay, routes)
+        traced = {state: colour for state, colour in enumerate(self.order) if colour >= 0}
+        results = RoutedResults(self.picture, outcomes, topics, traced) if topics else None
+        if results is not None:
+            listed = set(ends)
+            ends += [example for example in dict.fromkeys(results.examples()) if example not in listed][:MAX_PAIRS]
+
+        positions = np.searchsorted(routes, [keys.pair(*pair) for pair in ends]).tolist()
+        pair_at = {position: number for number, position in enumerate(positions)}
         if before is not None:
             self.picture.pairs = [self._known(before, pair) for pair in before.pairs]
-        else:
-            self.picture.pairs = [self._pair(outcomes, number) for number in range(len(ends))]
-        traced = [(state, colour) for state, colour in enumerate(self.order) if colour >= 0]
-        for state, colour in traced[1:]:
-            for number in sorted({*self._touched(colour), *outcomes.unsafe_uplinks(colour)}):
+        self.picture.pairs += [self._pair(outcomes, position) for position in positions[len(self.picture.pairs) :]]
+        for state, colour in [*traced.items()][1:]:
+            unsafe = (pair_at[position] for position in outcomes.unsafe_uplinks(colour) if position in pair_at)
+            for number in sorted({*self._touched(colour), *unsafe}):
                 pair = self.picture.pairs[number]
-                delivery = self._delivery(outcomes, colour, number, pair.usual)
+                delivery = self._delivery(outcomes, colour, positions[number], pair.usual)
                 if delivery != pair.usual:
                     pair.others[state] = delivery
+        return results
 
     def _pairs(self, witnessed: Collection[tuple[str, str]]) -> list[tuple[int, int]]:
         """Select the pairs to trace: the required pairs that fit, or all pairs in a small topology."""
@@ -353,7 +428,7 @@ class _PathTracer:
         taken = walk(overlay, colour, tail, head)
         stops = (*taken.brokers, taken.refused) if taken.refused != NO_HOP else taken.brokers
         cables = tuple(
-            link_of(overlay, colour, start, end)[0] for start, end in zip(taken.brokers, stops[1:], strict=False)
+            self._link_of(colour, start, end)[0] for start, end in zip(taken.brokers, stops[1:], strict=False)
         )
         lines = tuple(self._line(row, head) for row in taken.rows[: len(cables)])
         description = end_of(self.topology, overlay, colour, taken, head)

@@ -108,4 +108,5 @@ def state_of(scenario: Scenario, kind: StateKind, standbys: Standbys, at: int = 
         ),
         members=scenario.members,
         failed=scenario.names,
+        is_tolerated=kind == "promised",
     )

@@ -84,7 +84,7 @@ def test_random_topologies_agree_with_the_verdict(block: int) -> None:
         topology["failures"] = scenario | ({"takeover": {failed: target}} if rng.random() < 0.7 else {})
         text = yaml.safe_dump(topology, sort_keys=False)
         picture = drawn(text)
-        for record, routes, usual, others, _ in picture.requirements:
+        for record, routes, usual, others, *_ in picture.requirements:
             summaries = [others.get(state, usual) for state in range(len(picture.states))]
             results = {summary.result for summary in summaries}
             assert len(routes) == record.routes, text

@@ -1,0 +1,66 @@
+"""Define the results of a requirement in the scenarios of a diagram. Indices are as in `momlint.tools.view.form`."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+
+if TYPE_CHECKING:
+    from momlint.findings.verdict import RequirementState
+
+#: The result of a requirement in one scenario. ``open`` means that the verdict neither proves nor refutes it there.
+Result: TypeAlias = Literal["holds", "fails", "exempt", "open"]
+
+
+class Length(NamedTuple):
+    """The latency or the hops of a longest route. If it `is_least`, a case that was not measured may be longer."""
+
+    value: float
+    budget: float
+    unit: Literal["ms", "hops"]
+    is_least: bool = False
+
+    @property
+    def load(self) -> float:
+        """Return the share of the budget that the route uses."""
+        if not self.budget:
+            return math.inf if self.value else 1.0
+        return self.value / self.budget
+
+
+class WorstCase(NamedTuple):
+    """The result of a requirement under all tolerated failures, and the worst of those.
+
+    That is a `state`, a `finding` of the report, or some failed `links` and `brokers` with the `way` of one message.
+    """
+
+    result: Result
+    lengths: tuple[Length, ...] = ()
+    state: int | None = None
+    finding: int | None = None
+    way: int | None = None
+    links: tuple[int, ...] = ()
+    brokers: tuple[int, ...] = ()
+
+
+class RequirementSummary(NamedTuple):
+    """The result of a requirement in one scenario. `example` is its worst route, or -1."""
+
+    result: Result
+    says: str
+    example: int = -1
+    lengths: tuple[Length, ...] = ()
+
+
+class DrawnRequirement(NamedTuple):
+    """The routes of an entry of the verdict, as indices into `Picture.pairs` followed by `Picture.routes`.
+
+    `usual` and `others` are as in `Pair`. `omitted` counts the routes that the page does not show.
+    """
+
+    record: RequirementState
+    routes: tuple[int, ...]
+    usual: RequirementSummary
+    others: dict[int, RequirementSummary]
+    omitted: int = 0
+    worst: WorstCase | None = None
