@@ -51,8 +51,8 @@ def find_overruns(question: WhyQuery, homes: tuple[int, int]) -> Overruns:
         is_declared = colour < len(declared)
         outcome = outcomes.outcome(colour, 0)
         if outcome.overruns and not (is_declared and declared[colour].incomplete):
-            failed = [topology.links[link].id for link in np.flatnonzero(overlay.failed_link[colour])]
-            failed += [topology.brokers[broker].id for broker in np.flatnonzero(overlay.failed_broker[colour])]
+            failed = [topology.links[link].id for link in np.flatnonzero(overlay.failed_link[colour]).tolist()]
+            failed += [topology.brokers[broker].id for broker in np.flatnonzero(overlay.failed_broker[colour]).tolist()]
             late = LateScenario(declared[colour].name if is_declared else None, failed, outcome)
             return Overruns(late, is_complete=failures is not None)
     return Overruns(None, is_complete=failures is not None)
