@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import itertools
+import json
 from collections.abc import Iterator
+
+import jsonschema
 
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.why.answers import DeliveryExplanation, answer
@@ -12,8 +15,17 @@ from momlint.base.access import Access
 from momlint.model.topology.load import LoadedTopology
 from momlint.readers.inputs.opening import open_bytes
 from tests.analysers.routed.why.topologies import Mode, Topology
+from tests.support.commands import Run
 
 MODES: tuple[Mode, ...] = ("recovery", "tables", "links", "both")
+
+
+def reported(run: Run, *arguments: str) -> dict[str, object]:
+    ran = run("why", *arguments, "--format", "json")
+    found: dict[str, object] = json.loads(ran.out)
+    jsonschema.validate(found, json.loads(run("schema", "--of", "why").out))
+    assert ran.code == (0 if found["arrives"] else 1)
+    return found
 
 
 def loaded_of(topology: Topology) -> LoadedTopology:

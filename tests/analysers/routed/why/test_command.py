@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-import jsonschema
 import pytest
 
+from tests.analysers.routed.why.answers import reported
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 
@@ -30,14 +30,6 @@ failures:
     cut: [one, two]
     dead: [b]
 """
-
-
-def reported(run: Run, *arguments: str) -> dict[str, object]:
-    ran = run("why", *arguments, "--format", "json")
-    found: dict[str, object] = json.loads(ran.out)
-    jsonschema.validate(found, json.loads(run("schema", "--of", "why").out))
-    assert ran.code == (0 if found["arrives"] else 1)
-    return found
 
 
 def names(lines: object) -> list[tuple[str, int]]:

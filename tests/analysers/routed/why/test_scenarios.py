@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from momlint.analysers.routed.why import overruns
-from tests.analysers.routed.why.test_command import reported
+from tests.analysers.routed.why.answers import reported
 from tests.support.commands import Run
 
 RING = """\
