@@ -29,6 +29,7 @@ SMALL: dict[str, list[list[str]]] = {
     "confirmation": [["--brokers", "200", "--runs", "1"]],
     "default_routes": [["--regions", "4", "--runs", "1"]],
     "delivery": [["--seeds", "5"]],
+    "diff": [["--edits", "5"]],
     "recovery": [["--seeds", "5", "--graphs", "1"]],
     "condense": [["--sizes", "16,32,64,96", "--graphs", "1"]],
     "driver": [],  # it needs Spark

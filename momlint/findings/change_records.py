@@ -5,6 +5,7 @@ A *colour* is a failure scenario that the topology declares by name.
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Literal, NamedTuple, TypeAlias, get_args
@@ -69,6 +70,23 @@ PromiseKind: TypeAlias = Literal[
 ]
 
 
+class WeakerPromise(NamedTuple):
+    """Something that only the old version requires. It is never breaking."""
+
+    kind: PromiseKind
+    message: str
+    line: ChangedLine
+
+
+class EntryChange(NamedTuple):
+    """The brokers or links of one written `entry` that only one version has."""
+
+    change: Literal["added", "removed"]
+    noun: Literal["broker", "link"]
+    entry: str
+    names: tuple[str, ...]
+
+
 @dataclass(frozen=True, slots=True)
 class Comparison:
     """All delivery changes between two topologies, ordered by kind and then by broker.
@@ -79,6 +97,10 @@ class Comparison:
     - `too_many`: the number of tolerated scenarios, if there were too many to compare.
     - `incomplete`: the input that could not be read.
     - `colour`: the only colour that was compared, if one was selected.
+    - `omitted_subscribers`: the number of subscribers whose paths were not compared, because there were too many.
+    - `labels`: the key of the entry that declares each broker.
+
+    The last four fields are as in `DeploymentChanges` and `Review`. They are empty in a part of a review.
     """
 
     old: str
@@ -90,6 +112,12 @@ class Comparison:
     changes: tuple[RoutedChange, ...] = ()
     incomplete: tuple[str, ...] = ()
     colour: str | None = None
+    omitted_subscribers: int = 0
+    labels: Mapping[str, str] = field(default_factory=dict)
+    requirements: Sequence[RequirementChange] = ()
+    promises: Sequence[WeakerPromise] = ()
+    entries: Sequence[EntryChange] = ()
+    undecided: Sequence[str] = ()
 
     def of(self, kind: Kind) -> list[RoutedChange]:
         """Return the changes of one kind."""
@@ -189,7 +217,8 @@ class RequirementChange(NamedTuple):
     """The entry `topic` of ``topics``, at `file` and `line`, newly fails or is no longer proved.
 
     The states are those in the verdict of ``check``. `old_state` is None for a new entry. `reason` is a clause, which
-    comes from the finding with `code` at `cause`. `failure` is None for normal operation.
+    comes from the finding with `code` at `cause`. `failure` is None for normal operation. `topic` is empty for an error
+    of the whole topology.
     """
 
     topic: str
@@ -285,6 +314,10 @@ class DeploymentChanges:
     removed: list[str] = field(default_factory=list)
     changes: list[FlowChange] = field(default_factory=list)
     requirements: list[RequirementChange] = field(default_factory=list)
+    promises: list[WeakerPromise] = field(default_factory=list)
+    entries: list[EntryChange] = field(default_factory=list)
+    #: The flows that are too many to list. ``check`` has decided their requirements.
+    unlisted: list[str] = field(default_factory=list)
     values: list[ValueChange] = field(default_factory=list)
     routed: list[Comparison] = field(default_factory=list)
     stores: list[StoreChange] = field(default_factory=list)

@@ -17,22 +17,27 @@ from momlint.base.escaping import json_printable, printable
 from momlint.base.nouns import BROKER, Noun, common_noun
 from momlint.base.phrasing import LISTED, counted, joined, listed
 from momlint.findings.change_records import (
-    ChangedLine,
     ClientChange,
     DeploymentChanges,
     FactChange,
     FailureScenario,
     FlowChange,
-    RequirementChange,
     Review,
     StoreChange,
     TopicDescription,
 )
 from momlint.findings.masking import mask, mask_data
-from momlint.findings.verdict import State
 from momlint.report import changes as routed
 from momlint.report.fact_changes import fact_as_json, fact_sentences, line_as_json, line_phrase
-from momlint.report.markdown import MOST, plain
+from momlint.report.markdown import MOST
+from momlint.report.topology_changes import (
+    changes_as_json,
+    entry_sentence,
+    failure_as_json,
+    inline,
+    promise_sentence,
+    requirement_sentences,
+)
 from momlint.report.value_changes import value_as_json, value_sentences, without_secrets
 from momlint.report.wording import no_command
 
@@ -64,7 +69,7 @@ def markdown(review: Review) -> str:
     """Render the verdict and lists of changes, within GitHub's size limit."""
     result = f"### momlint diff\n\n{_verdict(review)}\n"
     for title, items in _blocks(review):
-        block = f"\n**{_inline(title)}**\n\n" + "".join(f"- {_inline(item)}\n" for item in items)
+        block = f"\n**{inline(title)}**\n\n" + "".join(f"- {inline(item)}\n" for item in items)
         if len(result) + len(block) > MOST:
             return result + "\nMore changes are omitted. `--format json` lists them all.\n"
         result += block
@@ -84,7 +89,8 @@ def json_text(review: Review) -> str:
             **({"filter_values": [*map(value_as_json, deployment.values)]} if deployment.values else {}),
             **_facts_as_json(deployment),
             **_clients_as_json(deployment),
-            **_requirements_as_json(deployment),
+            **changes_as_json(deployment.requirements, deployment.promises, deployment.entries),
+            **({"unlisted": deployment.unlisted} if deployment.unlisted else {}),
         }
         for deployment in review.deployments
     ]
@@ -106,22 +112,8 @@ def _as_json(change: FlowChange) -> dict[str, object]:
     if change.message:
         data["message"] = without_secrets(json.loads(change.message))
     if change.failure is not None:
-        data["failure"] = _failure_as_json(change.failure)
+        data["failure"] = failure_as_json(change.failure)
     return data
-
-
-def _failure_as_json(failure: FailureScenario) -> dict[str, object]:
-    return {"failed": failure.failed, **({} if failure.colour is None else {"colour": failure.colour})}
-
-
-def _requirements_as_json(deployment: DeploymentChanges) -> dict[str, object]:
-    changes = [
-        change._asdict()
-        | {"cause": {"file": change.cause.file, "line": change.cause.number}}
-        | {"failure": change.failure and _failure_as_json(change.failure)}
-        for change in deployment.requirements
-    ]
-    return {"requirements": changes} if changes else {}
 
 
 def _facts_as_json(deployment: DeploymentChanges) -> dict[str, object]:
@@ -205,12 +197,17 @@ def _blocks(review: Review) -> Iterator[tuple[str, list[str]]]:
             for deployment in review.deployments
         ]
     for deployment in review.deployments:
+        blocks.append((f"Weaker promises in `{deployment.name}`", [*map(promise_sentence, deployment.promises)]))
         facts = fact_sentences(_further_facts(deployment, breaking=False))
         blocks.append((f"Declarations in `{deployment.name}`", [*facts]))
         nodes = (("added", deployment.added), ("removed", deployment.removed))
         noun = _noun_for([*deployment.added, *deployment.removed], deployment)
         lines = [f"{verb} {_nodes_phrase(names, deployment)}" for verb, names in nodes if names]
         blocks.append((f"{noun.plural.capitalize()} in `{deployment.name}`", lines))
+        links = [entry_sentence(change) for change in deployment.entries if change.noun == "link"]
+        blocks.append((f"Links in `{deployment.name}`", links))
+        unlisted = [f"{flows} are too many; `check` covers the required routes" for flows in deployment.unlisted]
+        blocks.append((f"Not listed in `{deployment.name}`", unlisted))
         clients = (
             ("added", deployment.added_clients),
             ("no longer found", deployment.removed_clients),
@@ -249,9 +246,9 @@ def _items(deployment: DeploymentChanges, *, breaking: bool) -> Iterator[str]:
         yield from fact_sentences(_further_facts(deployment, breaking=True))
     stores = (*deployment.stores, *deployment.stronger_stores)
     yield from (_store_sentence(change) for change in stores if change.breaking == breaking)
-    yield from _requirement_sentences([change for change in deployment.requirements if change.breaking == breaking])
+    yield from requirement_sentences([change for change in deployment.requirements if change.breaking == breaking])
     for comparison in deployment.routed:
-        yield from (routed.sentence(change) for change in comparison.changes if (change.kind == "broken") == breaking)
+        yield from routed.sentences(comparison, breaking=breaking)
 
 
 def _further_facts(deployment: DeploymentChanges, *, breaking: bool) -> Iterator[FactChange]:
@@ -354,16 +351,6 @@ def _client_sentence(change: ClientChange, names: Sequence[TopicDescription], cl
     return f"{subject} {_CLIENT_VERBS[change.kind]} {affected_names}: {change.reason} ({line_phrase(change.line)})"
 
 
-def _requirement_sentences(changes: Sequence[RequirementChange]) -> Iterator[str]:
-    """Describe the changes of requirements. Those with the same cause share a sentence."""
-    topics: dict[tuple[State, str, ChangedLine], list[str]] = defaultdict(list)
-    for change in changes:
-        topics[change.new_state, change.reason, change.cause].append(change.topic)
-    for (state, reason, cause), keys in topics.items():
-        outcome = "now fails for" if state is State.FAILS else "no longer proves"
-        yield f"`momlint check` {outcome} {listed(keys, _NAMED)}: {reason} ({cause.file}:{cause.number})"
-
-
 def _store_sentence(change: StoreChange) -> str:
     first, *others = change.stores
     store = f"the {change.noun} `{first}`" if first else f"each {change.noun}"
@@ -392,6 +379,12 @@ def _circumstances(failure: FailureScenario | None) -> str:
 
 
 def _verdict(review: Review) -> str:
+    verdict = _flow_verdict(review)
+    promises = sum(len(deployment.promises) for deployment in review.deployments)
+    return f"{verdict} {counted(promises, 'promise is', 'promises are')} weaker." if promises else verdict
+
+
+def _flow_verdict(review: Review) -> str:
     """Summarise how many deployments change, whether a change is breaking, and whether the comparison is incomplete."""
     changed = sum(
         bool(
@@ -411,7 +404,11 @@ def _verdict(review: Review) -> str:
     partial = bool(review.incomplete or review.undecided)
     caveat = "Incomplete: some input was not read or compared, so"
     if not changed and not review.effects:
-        return f"{caveat} message flow may have changed." if partial else f"No delivery changes in {total}."
+        if partial:
+            return f"{caveat} message flow may have changed."
+        if any(section.unlisted or any(map(routed.omits_paths, section.routed)) for section in review.deployments):
+            return f"No required route breaks in {total}."
+        return f"No delivery changes in {total}."
     verdict = f"Message flow changes in {changed:,} of {total}"
     if not changed:
         verdict = f"The edit has {counted(len(review.effects), 'effect')} on the running system"
@@ -434,9 +431,3 @@ def _verdict(review: Review) -> str:
         if not is_immediate and review.colour is None and all(change.failure for change in flows):
             verdict += " only after a failure"
     return f"{verdict}. {caveat} the real changes may differ." if partial else f"{verdict}."
-
-
-def _inline(sentence: str) -> str:
-    """Escape a sentence for Markdown, but keep its code spans, whose content Markdown does not interpret."""
-    parts = re.split(r"((?<!`)`[^`]+`(?!`))", printable(mask(sentence)))
-    return "".join(part if number % 2 else plain(part) for number, part in enumerate(parts))

@@ -14,6 +14,7 @@ from momlint.findings.change_records import (
     ComparedPath,
     FactKind,
     FactType,
+    PromiseKind,
 )
 from momlint.findings.verdict import Condition, Omission, Property, SolverCheck, Standing, State, Status, Trusted
 from momlint.report.json import VERSION
@@ -347,9 +348,6 @@ def diff_schema() -> dict[str, Any]:
         }
     )
     summary = object_of(dict.fromkeys(("pairs", "failures", "not_compared", *KINDS), COUNT))
-    routed = object_of(
-        {"summary": summary, "not_compared": failures, "changes": list_of(change)}, {"incomplete": TEXTS}
-    )
     flow = object_of(
         {
             "kind": {"enum": list(FLOW_KINDS)},
@@ -372,6 +370,13 @@ def diff_schema() -> dict[str, Any]:
             "failure": nullable(failure),
         }
     )
+    promise = object_of({"kind": {"enum": list(get_args(PromiseKind))}, "message": TEXT, **_changed_line()})
+    entry = object_of({"change": {"enum": ["added", "removed"]}, "noun": TEXT, "entry": TEXT, "names": TEXTS})
+    shared = {"requirements": list_of(requirement), "weaker_promises": list_of(promise), "entries": list_of(entry)}
+    routed = object_of(
+        {"summary": summary, "not_compared": failures, "changes": list_of(change)},
+        {"incomplete": TEXTS, "undecided": TEXTS, "omitted_subscribers": COUNT, **shared},
+    )
     deployment = object_of(
         {
             "name": TEXT,
@@ -381,7 +386,8 @@ def diff_schema() -> dict[str, Any]:
             "routed": list_of(routed),
         },
         {
-            "requirements": list_of(requirement),
+            **shared,
+            "unlisted": {**TEXTS, "description": "The flows that are too many to list, and are left to `check`."},
             "facts": list_of(_fact_change()),
             **dict.fromkeys(("stores", "stronger_stores"), list_of(_store_change())),
             "filter_values": list_of(_value_change()),

@@ -4,12 +4,18 @@ import json
 import shutil
 from pathlib import Path
 
+import jsonschema
 import pytest
 
-from tests.comparison.test_base import commit, repository  # noqa: F401 - a fixture
+from momlint.report.schema import diff_schema
+from tests.comparison.effects.histories import commit
 from tests.support.repositories import run, write
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("git") is None, reason="needs git")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.usefixtures("empty_folder"),
+    pytest.mark.skipif(shutil.which("git") is None, reason="needs git"),
+]
 
 ROUTED = """\
 links: [[hq, "hub-*"], {between: ["shop-*", "hub-*"], latency_ms: 5}]
@@ -41,13 +47,21 @@ failures:
 
 
 def weaker_promises():
-    code, out = run("check", "topology.yaml", "--base", "main", "--strict", "--engine", "graph", "--format", "json")
+    code, out = run("check", "topology.yaml", "--base", "HEAD", "--strict", "--engine", "graph", "--format", "json")
     assert code == 0, out
-    return sorted(finding["message"] for finding in json.loads(out)["findings"] if finding["code"] == "MOM857")
+    messages = sorted(finding["message"] for finding in json.loads(out)["findings"] if finding["code"] == "MOM857")
+    code, out = run("diff", "topology.yaml", "--base", "HEAD", "--strict", "--format", "json")
+    assert code == 0, out
+    document = json.loads(out)
+    jsonschema.Draft202012Validator(diff_schema()).validate(document)
+    (section,) = document.get("deployments", [document])
+    assert sorted(promise["message"] for promise in section.get("weaker_promises", ())) == messages
+    return messages
 
 
 def start(links):
-    commit(FILES | {"topology.yaml": FILES["topology.yaml"] + links})
+    write(FILES | {"topology.yaml": FILES["topology.yaml"] + links})
+    commit()
 
 
 def edit(file, old, new):
@@ -55,6 +69,7 @@ def edit(file, old, new):
     write({file: Path(file).read_text().replace(old, new)})
 
 
+@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize("links", [ROUTED, BRIDGED], ids=["routed", "bridged"])
 @pytest.mark.parametrize(
     ("file", "old", "new", "expected"),
@@ -83,8 +98,8 @@ def test_a_renamed_include_drops_routes_only_if_it_is_no_longer_read():
     assert weaker_promises() == []
     Path("teams/people.yaml").rename("teams/staff.yml")
     assert weaker_promises() == ["`staff` no longer requires 1 route from `shop-1` to `hq`"]
-    for command in ("check",):
-        assert "no longer requires 1 route" in run(command, "topology.yaml", "--base", "main", "-f", "markdown")[1]
+    for command in ("check", "diff"):
+        assert "no longer requires 1 route" in run(command, "topology.yaml", "--base", "HEAD", "-f", "markdown")[1]
 
 
 def test_a_scenario_is_compared_by_its_failures():
@@ -99,7 +114,7 @@ def test_a_scenario_is_compared_by_its_failures():
 def test_a_narrower_never_is_an_exception():
     start(BRIDGED)
     edit("teams/staff.yaml", "[hq]", '[hq], never: ["shop-*"]')
-    commit({})
+    commit()
     edit("teams/staff.yaml", '"shop-*"', "shop-2")
     assert weaker_promises() == ["`staff` no longer forbids 1 route from `shop-1` to `shop-3`"]
 

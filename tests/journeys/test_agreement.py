@@ -51,9 +51,7 @@ def assert_check_agrees(run, new):
 
 
 def assert_diff_agrees(run, old, new):
-    cases = [
-        (failed, failed) for failed in old.scenarios() | new.scenarios() if old.knows(failed) and new.knows(failed)
-    ]
+    cases = [(failed, failed) for failed in new.scenarios() if old.knows(failed) and new.knows(failed)]
     cases += [(old.colours[name], failed) for name, failed in new.colours.items() if name in old.colours]
     expected = set()
     for was_failed, failed in cases:
@@ -72,7 +70,27 @@ def assert_diff_agrees(run, old, new):
         if change["change"] == "broken":
             failures = (frozenset(failure["failed"]) for failure in change["failures"])
             broken.update((change["source"], change["destination"], failed) for failed in failures)
-    assert (broken, result.code) == (expected, int(bool(expected)))
+    assert broken == expected
+    # A route may also fail in another way than before, or under a failure that only the new version requires.
+    faults = [
+        {
+            (route, failed, walker.route(failed, *route).status)
+            for failed in walker.scenarios()
+            for route in walker.routes()
+        }
+        for walker in (old, new)
+    ]
+    before, after = ({fault for fault in version if fault[2] in VIOLATED} for version in faults)
+    if expected or (after and not before):
+        assert result.code == 1
+    elif result.code:
+        assert error_codes(run, "new.yaml") - error_codes(run, "old.yaml") or after - before
+
+
+def error_codes(run, file):
+    findings = json.loads(run("check", file, "--engine", "graph", "--no-cache", "--format", "json").out)["findings"]
+    errors = [finding for finding in findings if finding["severity"] == "error"]
+    return {(error["code"], topic) for error in errors for topic in error.get("affected", {}).get("topics") or [""]}
 
 
 def assert_why_agrees(run, new, rng):
@@ -136,7 +154,7 @@ def assert_fix_breaks_nothing(new, *, safe):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_all_commands_agree_with_the_walker(run, seed, monkeypatch):
-    monkeypatch.setattr("momlint.tools.view.gathering.arrange", lambda picture: None)  # The layout decides no result.
+    monkeypatch.setattr("momlint.tools.view.gathering.arrange", lambda *_: None)  # The layout decides no result.
     rng = Random(seed)
     topology = random_topology(rng)
     old, new = write("old.yaml", topology), write("new.yaml", edited(rng, topology))

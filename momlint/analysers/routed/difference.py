@@ -2,30 +2,32 @@
 
 This implements ``momlint diff`` for routed topologies, and tells ``momlint fix`` which routes an edit would break.
 Brokers and links are matched by name. `RouteOutcomes` decides whether each route holds, and each reported path is
-verified by replay.
+verified by replay. In a large topology, ``diff`` compares only some failures and subscribers, and relies on ``check``.
 
 A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
+from momlint.analysers.routed.compared_scope import compared_destinations, routes_to, serving_brokers
 from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes, required_routes
-from momlint.analysers.routed.overlay.build import build, pairs_towards
+from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.keys import Keys
-from momlint.analysers.routed.overlay.tables import usable_hops
+from momlint.analysers.routed.overlay.tables import hops_towards
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.base.errors import InternalError
 from momlint.findings.change_records import KINDS, ComparedPath, Comparison, FailureScenario, Kind, RoutedChange
+from momlint.model.topology.covered_failures import is_tolerated
 from momlint.model.topology.takeover import split_brokers
 from momlint.model.topology.uplinks import needs_each_uplink
 
@@ -33,20 +35,37 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.needs import Needs
+    from momlint.findings import Witness
     from momlint.model.topology.resolved import Topic, Topology
 
 #: The maximum number of tolerated failures to enumerate.
 MAX_PROMISED = 2_000
+#: The most next hops that ``diff`` compares in all these failures.
+_MAX_PROMISED_ENTRIES = 100_000_000
+#: The number of counterexamples of ``check`` that replace the tolerated failures, if those are too many.
+_MAX_EXAMPLES = 3
 #: Failed elements as (kind, name), which identifies them across both topologies.
 _Names: TypeAlias = frozenset[tuple[str, str]]
 
 
 def compare(
-    old: Topology, new: Topology, progress: Callable[[str], None] = lambda _: None, colour: str | None = None
+    old: Topology,
+    new: Topology,
+    progress: Callable[[str], None] = lambda _: None,
+    colour: str | None = None,
+    witnesses: Sequence[Witness] = (),
 ) -> Comparison:
-    """Return the delivery changes, in one colour if given. Failures are matched by element names."""
+    """Return the delivery changes, in one colour if given. Failures are matched by element names.
+
+    `witnesses` are counterexamples of the new version. A large topology prefers their failures and subscribers.
+    """
     progress("computing the routes of both versions")
-    versions = _Versions(old, new, colour)
+    subscribers = len(routes_to(old) | routes_to(new))
+    dests = None
+    if colour is None:
+        dests = compared_destinations(old, new, {witness.destination or "" for witness in witnesses[:_MAX_EXAMPLES]})
+    most = min(MAX_PROMISED, _MAX_PROMISED_ENTRIES // max(1, subscribers * len(new.brokers)))
+    versions = _Versions(old, new, colour, dests=dests, most_promised=most, witnesses=witnesses)
     return Comparison(
         old=old.name,
         new=new.name,
@@ -56,6 +75,7 @@ def compare(
         too_many=versions.too_many,
         changes=versions.changes(progress),
         colour=colour,
+        omitted_subscribers=0 if dests is None else subscribers - len(dests),
         incomplete=tuple(dict.fromkeys((*versions.after.unchecked(), *versions.before.unchecked()))),
     )
 
@@ -106,8 +126,7 @@ class _Side:
         number = 0
         if tolerate is not None and topology.recovery_rows is None:
             number = count_tolerated(len(topology.links), len(self.brokers), tolerate, len(topology.groups))
-        #: The number of tolerated failures if there are too many to compare, and otherwise 0.
-        self.too_many = number if number > MAX_PROMISED else 0
+        self.promised_count = number
         #: The overlay's colour for each compared failure.
         self.colour_of: dict[_Names, int] = {}
 
@@ -124,14 +143,30 @@ class _Side:
         for failure in tolerated(len(self.topology.links), len(self.brokers), tolerate, groups_of(self.topology)):
             yield self.names(failure)
 
+    def requires(self, failed: _Names) -> bool:
+        """Return whether the routes must hold under a failure whose elements the topology has."""
+        if not failed or failed in self.declared:
+            return True
+        links = [self.ids[element] for element in failed if element[0] == "link"]
+        brokers = [self.ids[element] for element in failed if element[0] == "broker"]
+        return is_tolerated(self.topology, links, brokers)
+
+    def named(self, names: Collection[str]) -> _Names:
+        """Return the elements that fail with some links, brokers and groups."""
+        failed = {(kind, name) for kind in ("link", "broker") for name in names if (kind, name) in self.ids}
+        for group in self.topology.groups:
+            if group.name in names:
+                failed |= self.names(FailedElements(group.links, group.brokers))
+        return frozenset(failed)
+
     def can(self, failed: _Names) -> bool:
         """Return whether next hops are defined for this failure. Recovery tables cover only declared colours."""
         return failed in self.declared or (
             self.topology.recovery_rows is None and all(element in self.ids for element in failed)
         )
 
-    def build(self, failures: Sequence[_Names], names: Sequence[str]) -> None:
-        """Build the routing model with one colour per failure. `names` lists the brokers of both versions."""
+    def build(self, failures: Sequence[_Names], names: Sequence[str], dests: Collection[str]) -> None:
+        """Build the routes towards `dests`, with one colour per failure. `names` lists the brokers of both versions."""
         beyond: list[FailedElements] = []
         first = max(1, len(self.topology.colours))
         for failed in dict.fromkeys(failures):
@@ -142,11 +177,16 @@ class _Side:
             links = sorted(self.ids[element] for element in failed if element[0] == "link")
             brokers = sorted(self.ids[element] for element in failed if element[0] == "broker")
             beyond.append(FailedElements(tuple(links), tuple(brokers)))
-        self.overlay: Overlay = build(self.topology, None, beyond)[0]
+        homes = [index for index, name in enumerate(self.brokers) if name in dests]
+        routed = serving_brokers(self.topology, homes)
+        # `RouteOutcomes` has its own routes, so the overlay needs the required pairs of only one destination.
+        self.overlay: Overlay = build(self.topology, None, beyond, dests=range(1), routed=routed)[0]
         index = {name: place for place, name in enumerate(names)}
         #: The index of each broker in `names`.
         self.places = np.array([index[name] for name in self.brokers], np.int64)
-        self.outcomes = RouteOutcomes(self.topology, self.overlay, self._routes())
+        self._own_index = np.full(len(names), -1, np.int64)
+        self._own_index[self.places] = np.arange(self.places.size)
+        self.outcomes = RouteOutcomes(self.topology, self.overlay, self._routes(np.array(homes, np.int64)))
         source, dest = self.overlay.keys.split_pair(self.outcomes.routes)
         #: The routes of `outcomes`, packed from indices into `names`.
         self.routes = Keys(len(names)).pair(self.places[source], self.places[dest])
@@ -156,18 +196,19 @@ class _Side:
         """Return the routes that the topics require."""
         return required_routes(self.topology)
 
-    def _routes(self) -> NDArray[np.int64]:
+    def _routes(self, homes: NDArray[np.int64]) -> NDArray[np.int64]:
+        count, keys = len(self.brokers), self.overlay.keys
         if self.topology.topics:
-            return self.needs.pairs
-        count, split = len(self.brokers), np.array(split_brokers(self.topology.takeover), np.int64)
-        keys = Keys(count)
-        return np.concatenate((keys.pair(*pairs_towards(count, range(count))), keys.pair(split, split)))
+            return self.needs.pairs[np.isin(keys.split_pair(self.needs.pairs)[1], homes)]
+        source, dest = np.repeat(np.arange(count), homes.size), np.tile(homes, count)
+        is_route = (source != dest) | np.isin(source, split_brokers(self.topology.takeover))
+        return keys.pair(source[is_route], dest[is_route])
 
-    def next_hops(self, failed: _Names, count: int) -> NDArray[np.int64]:
-        """Return the usable next hops as int64[dest, loc], indexed like the `count` brokers of both versions."""
-        hops = usable_hops(self.overlay, self.colour_of[failed])
-        by_name = np.full((count, count), NO_HOP, np.int64)
-        by_name[np.ix_(self.places, self.places)] = np.where(hops == NO_HOP, NO_HOP, self.places[hops])
+    def next_hops(self, failed: _Names, dests: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the next hops towards `dests` as int64[len(dests), loc]. Brokers are indices into `names`."""
+        hops, _ = hops_towards(self.overlay, self.colour_of[failed], self._own_index[dests])
+        by_name = np.full((dests.size, self._own_index.size), NO_HOP, np.int64)
+        by_name[:, self.places] = np.where(hops == NO_HOP, NO_HOP, self.places[hops])
         return by_name
 
     def way(self, failed: _Names, source: str, dest: str) -> ComparedPath:
@@ -248,13 +289,31 @@ class _Change(NamedTuple):
 class _Versions:
     """Two topologies, the failures to compare, and the routes that either one requires.
 
-    Brokers are indexed like `names`, which lists those of the new topology first.
+    Brokers are indexed like `names`, which lists those of the new topology first. `dests` limits the subscribers. If
+    there are more than `most_promised` tolerated failures, only those of some `witnesses` are compared.
     """
 
-    def __init__(self, old: Topology, new: Topology, colour: str | None = None) -> None:
+    def __init__(
+        self,
+        old: Topology,
+        new: Topology,
+        colour: str | None = None,
+        *,
+        dests: Collection[str] | None = None,
+        most_promised: int = MAX_PROMISED,
+        witnesses: Sequence[Witness] = (),
+    ) -> None:
         before, after = self.before, self.after = _Side(old), _Side(new)
-        self.too_many = 0 if colour is not None else max(before.too_many, after.too_many)
-        described = {failed: _describe_failure(failed, before, after) for failed in self._failures(colour)}
+        promised = max(before.promised_count, after.promised_count)
+        self.too_many = promised if colour is None and promised > most_promised else 0
+        failures = self._failures(colour)
+        self._examples: list[_Names] = []
+        if self.too_many:
+            cuts = dict.fromkeys(after.named(witness.cut) for witness in witnesses)
+            self._examples = [failed for failed in cuts if failed not in failures and before.can(failed)][
+                :_MAX_EXAMPLES
+            ]
+        described = {failed: _describe_failure(failed, before, after) for failed in (*failures, *self._examples)}
         self.cases: list[_Case] = []
         left_out = []
         for failed, scenario in described.items():
@@ -267,8 +326,9 @@ class _Versions:
             if colour in (None, name) and before.failure_of.get(name, failed) != failed:
                 self.cases.append(_Case(before.failure_of[name], failed, described[failed]._replace(colour=name)))
         self.names = list(dict.fromkeys((*after.brokers, *before.brokers)))
-        before.build([case.before for case in self.cases], self.names)
-        after.build([case.after for case in self.cases], self.names)
+        dests = dests or {*routes_to(old), *routes_to(new)}
+        before.build([case.before for case in self.cases], self.names, dests)
+        after.build([case.after for case in self.cases], self.names, dests)
         self._routes = np.union1d(before.routes, after.routes)
         self._old_positions, self._new_positions = self._positions(before), self._positions(after)
         self._source, self._dest = Keys(len(self.names)).split_pair(self._routes)
@@ -299,8 +359,11 @@ class _Versions:
             progress(f"comparing scenario {number} of {len(self.cases)}")
             old, new = self._results(case)
             changes = [*self._broken(case, old, new)]
-            if case.before == case.after:
-                changes += self._harmless(case, old, new, {change.route for change in changes})
+            broken = {change.route for change in changes}
+            if changes and not self.after.requires(case.after):
+                changes = [change._replace(kind="dropped") for change in changes if old.is_required[change.route]]
+            if case.before == case.after and case.after not in self._examples:
+                changes += self._harmless(case, old, new, broken)
             for change in changes:
                 cases_of.setdefault(change, []).append(case)
         progress("verifying the changed paths")
@@ -374,14 +437,16 @@ class _Versions:
         routes = np.flatnonzero(old.arrives & new.arrives)
         (old_at, old_dest), (new_at, dest) = old.ends(routes), new.ends(routes)
         differs = (old_at != new_at) | (old_dest != dest)
-        old_hops = self.before.next_hops(case.before, len(self.names))
-        new_hops = self.after.next_hops(case.after, len(self.names))
+        going = np.flatnonzero(~differs & (new_at != dest))
+        dests = np.unique(dest[going])
+        row = np.searchsorted(dests, dest)
+        old_hops, new_hops = self.before.next_hops(case.before, dests), self.after.next_hops(case.after, dests)
         # Follow the messages to the destinations whose next hops differ, until they arrive or part.
-        going = np.flatnonzero(~differs & (old_hops != new_hops).any(axis=1)[dest] & (new_at != dest))
+        going = going[(old_hops != new_hops).any(axis=1)[row[going]]]
         at = new_at[going]
         while going.size:
-            hop = new_hops[dest[going], at]
-            parts = hop != old_hops[dest[going], at]
+            hop = new_hops[row[going], at]
+            parts = hop != old_hops[row[going], at]
             differs[going[parts]] = True
             continues = ~parts & (hop != dest[going])
             going, at = going[continues], hop[continues]

@@ -9,7 +9,7 @@ from momlint.base.columns import aligned
 from momlint.base.phrasing import counted, listed
 from momlint.findings import Place
 from momlint.model.topology import LoadedTopology, Topic
-from momlint.model.topology.written_entries import WrittenEntry, written_entries
+from momlint.model.topology.written_entries import WrittenEntry, topic_label, written_entries
 
 _VALUES_SHOWN = 6
 #: Up to this many brokers with the fewest links are named.
@@ -65,7 +65,7 @@ class EntrySummary:
             by_entry.setdefault(self._loaded.origins.written(topic.place), []).append(topic)
         rows = []
         for place, topics in by_entry.items():
-            label = str(place.path[-1]) if place.section == "topics" else topics[0].name
+            label = topic_label(place, topics[0].name)
             counts = [counted(sum(topic.routes for topic in topics), "route")]
             if len(topics) > 1:
                 counts.insert(0, counted(len(topics), "requirement"))

@@ -13,10 +13,12 @@ from typing import NamedTuple
 
 from momlint.analysers.registry import complete
 from momlint.base.access import reason
+from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, refuse_input, write
-from momlint.cli.queries.evaluating import evaluate
+from momlint.cli.queries.evaluating import reports_on
+from momlint.findings import Report
 from momlint.findings.change_records import AppliedEffect, ChangedLine, Comparison, Review
 from momlint.findings.verdict import State
 from momlint.model.network.facts import reading_all_grants
@@ -32,7 +34,6 @@ from momlint.tools.diff.fact_lines import FactLines
 from momlint.tools.diff.fact_review import FactReview
 from momlint.tools.diff.matching import RepositoryVersion, match
 from momlint.tools.diff.review import related, review
-from momlint.tools.flow.evaluation import Evaluation
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 
@@ -56,7 +57,7 @@ class _Input(NamedTuple):
     units: list[Opened]
     topologies: list[OpenedTopology]
     root: str
-    evaluations: dict[OpenedTopology, Evaluation]
+    reports: dict[OpenedTopology, Report]
     missing: Sequence[str] = ()
     #: What applying it does to a system that runs the old input.
     effects: Sequence[AppliedEffect] = ()
@@ -70,26 +71,27 @@ def diff(arguments: DiffArguments) -> int:
         progress("reading both versions")
         old, new = _open_paths(arguments) if arguments.base is None else _open_revision(arguments, arguments.base)
         refuse_input("--output", arguments.output, topologies.files_of([*old.units, *new.units]))
-        result = _compare(old, new, arguments, progress)
+        result, comparison = _compare(old, new, arguments, progress)
     for topology in (*old.topologies, *new.topologies):
         if arguments.topology is None or topology.is_called(arguments.topology):
             topologies.note_errors(topology)
-    if isinstance(result, Comparison):
+    if comparison is not None:
         routed = {"text": routed_report.text, "json": routed_report.json_text, "markdown": routed_report.markdown}
-        write(routed[form](result), arguments.output)
-        breaking, undecided = bool(result.of("broken")), False
+        write(routed[form](comparison), arguments.output)
     else:
         general = {"text": review_report.text, "json": review_report.json_text, "markdown": review_report.markdown}
         write(general[form](result), arguments.output)
-        breaking, undecided = result.breaking, bool(result.undecided)
-    if breaking:
+    if result.breaking:
         return exits.FINDINGS
     strict = arguments.strict or config.find(arguments.paths[-1] if arguments.paths else os.curdir).strict
-    return exits.UNDECIDED if undecided or (strict and result.incomplete) else exits.OK
+    is_unproved = (comparison or result).incomplete or any(section.requirements for section in result.deployments)
+    return exits.UNDECIDED if result.undecided or (strict and is_unproved) else exits.OK
 
 
-def _open(paths: Sequence[str], root: str, reading: ReadingOptions, *, evaluates: bool) -> _Input:
-    """Open one version. If it `evaluates`, also check its requirements, which may read the files again."""
+def _open(
+    paths: Sequence[str], root: str, reading: ReadingOptions, arguments: DiffArguments, new: _Input | None = None
+) -> _Input:
+    """Open the new version, or else the one before `new`. Also check it, which may read the files again."""
     if not paths:
         return _Input([], [], root, {})
     run = topologies.run_of(paths, reading)
@@ -98,21 +100,30 @@ def _open(paths: Sequence[str], root: str, reading: ReadingOptions, *, evaluates
     opened = topologies_of(units)
     for topology in opened:
         complete(topology.loaded)
-    return _Input(units, opened, root, evaluate(opened, run.options) if evaluates else {})
+    if arguments.message is not None or (new is not None and not _has_unproved(new)):
+        return _Input(units, opened, root, {})
+    # In one colour, the comparison of a routed topology follows every route itself.
+    checked = [topology for topology in opened if topology.bridged or arguments.colour is None]
+    return _Input(units, opened, root, reports_on(checked, run.options, confirms=new is None))
 
 
 def _has_unproved(version: _Input) -> bool:
-    """Return whether a requirement does not hold. Only then do the states in the old version matter."""
-    entries = (entry for evaluation in version.evaluations.values() for entry in evaluation.values())
-    return any(entry.record.state is not State.HOLDS for entry in entries)
+    """Return whether there is an error or an unproved requirement. Only then does the old version need a check."""
+    for report in version.reports.values():
+        verdict = report.verdict
+        if report.summary.errors or any(entry.state is State.FAILS for entry in verdict.properties):
+            return True
+        if any(entry.state is not State.HOLDS for entry in verdict.requirements):
+            return True
+    return False
 
 
 def _open_paths(arguments: DiffArguments) -> tuple[_Input, _Input]:
     if len(arguments.paths) != 2:
         raise UsageError("name two versions, as in `momlint diff OLD NEW`, or use `momlint diff --base GIT_REF [PATH]`")
     old_path, new_path = arguments.paths
-    new = _open([new_path], topologies.shown(new_path), arguments.reading, evaluates=arguments.message is None)
-    old = _open([old_path], topologies.shown(old_path), arguments.reading, evaluates=_has_unproved(new))
+    new = _open([new_path], topologies.shown(new_path), arguments.reading, arguments)
+    old = _open([old_path], topologies.shown(old_path), arguments.reading, arguments, new)
     for version, other in ((old, new), (new, old)):
         if not version.topologies and (version.units or not other.topologies):
             raise topologies.nothing_found(version.root)
@@ -153,7 +164,7 @@ def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
             if copy is None:
                 raise UsageError(f"--base: {path} is outside the repository {revision.work_tree}")
             if _exists(str(copy)):
-                old_paths.append(os.path.relpath(copy, folder))
+                old_paths.append(relative_path(copy, folder))
             elif not _exists(path):
                 raise UsageError(f"{path}: no such file or folder")
 
@@ -161,14 +172,14 @@ def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
             copy = revision.path_of(path)
             return str(copy) if copy is not None and copy.exists() else os.path.abspath(path)
 
-        new = _open([*filter(_exists, paths)], root, reading, evaluates=arguments.message is None)
+        new = _open([*filter(_exists, paths)], root, reading, arguments)
         old_root = reading.root and str(revision.path_of(reading.root) or revision.folder)
         old_reading = reading._replace(
             root=old_root, var_file=[*map(former, reading.var_file)], values=[*map(former, reading.values)]
         )
         with contextlib.chdir(folder):
             try:
-                old = _open(old_paths, os.curdir, old_reading, evaluates=_has_unproved(new))
+                old = _open(old_paths, os.curdir, old_reading, arguments, new)
             except UsageError as error:
                 raise UsageError(f"--base: in `{ref}`: {error}") from error
         if _may_have_effects(old, arguments):
@@ -180,7 +191,7 @@ def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
         raise topologies.nothing_found(paths[0])
     folders = {parent for file in topologies.files_of(new.units) for parent in Path(file).resolve().parents}
     missing = [
-        f"{os.path.relpath(submodule)}: submodules are not read"
+        f"{relative_path(submodule)}: submodules are not read"
         for submodule in revision.submodules
         if submodule in folders
     ]
@@ -196,8 +207,8 @@ def _exists(path: str) -> bool:
 
 def _compare(
     old: _Input, new: _Input, arguments: DiffArguments, progress: Callable[[str], None]
-) -> Comparison | Review:
-    """Compare the selected deployments. Two single routed topologies give a `Comparison`."""
+) -> tuple[Review, Comparison | None]:
+    """Compare the selected deployments. Two single routed topologies also give a `Comparison`."""
     name, colour = arguments.topology, arguments.colour
     olds, news = old.topologies, new.topologies
     versions = RepositoryVersion(olds, old.root), RepositoryVersion(news, new.root)
@@ -230,15 +241,14 @@ def _compare(
             )
     before, after = [*old.missing, *unread_input(old.units, olds)], unread_input(new.units, news)
     incomplete = [*after, *(f"{gap} (old version)" for gap in before if gap not in after)]
+    reports = old.reports | new.reports
     if len(olds) == len(news) == 1:
         if olds[0].bridged != news[0].bridged:
             raise UsageError("a bridged topology cannot be compared with a routed one")
         if not olds[0].bridged:
-            from momlint.analysers.routed.difference import compare
-
-            compared = compare(olds[0].topology, news[0].topology, progress, colour)
-            return replace(compared, incomplete=(*incomplete, *compared.incomplete))
-    evaluations = old.evaluations | new.evaluations
+            pair = olds[0], news[0]
+            result = review(olds, news, {pair: matches.get(pair, {})}, progress, colour, reports=reports)
+            return result, _only_comparison(result, incomplete)
     facts = FactReview(
         old.units, new.units, FactLines(*versions), _unread_line_test(old, new, arguments.reading.max_bytes)
     )
@@ -250,7 +260,7 @@ def _compare(
         colour,
         working=_working,
         message=message,
-        evaluations=evaluations,
+        reports=reports,
         facts=facts if colour is None and message is None else None,
     )
     for file, number, is_old in dict.fromkeys(facts.uncompared):
@@ -261,7 +271,21 @@ def _compare(
     if name is not None:
         files = {*map(os.path.abspath, topologies.files_of([topology.opened for topology in (*olds, *news)]))}
         effects = [effect for effect in effects if os.path.abspath(effect.line.file) in files]
-    return replace(result, incomplete=incomplete, effects=effects)
+    return replace(result, incomplete=incomplete, effects=effects), None
+
+
+def _only_comparison(result: Review, incomplete: Sequence[str]) -> Comparison:
+    """Return the comparison of a review's one routed topology, with the rest of that review."""
+    (section,) = result.deployments
+    (compared,) = section.routed
+    return replace(
+        compared,
+        incomplete=(*incomplete, *compared.incomplete),
+        requirements=section.requirements,
+        promises=section.promises,
+        entries=section.entries,
+        undecided=result.undecided,
+    )
 
 
 def _unread_line_test(old: _Input, new: _Input, max_bytes: int) -> Callable[[ChangedLine], bool]:
@@ -270,7 +294,7 @@ def _unread_line_test(old: _Input, new: _Input, max_bytes: int) -> Callable[[Cha
 
     @cache
     def unread_lines(file: str) -> set[str]:
-        path = Path(os.path.abspath(os.path.join(new.root, os.path.relpath(file, old.root))))
+        path = Path(os.path.abspath(os.path.join(new.root, relative_path(file, old.root))))
         if str(path) in read or not path.is_file():
             return set()
         try:

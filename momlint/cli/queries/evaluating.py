@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.findings.baseline import Baseline
 from momlint.lint import Options, report_on
 from momlint.tools.flow.evaluation import Evaluation, evaluation_of
 
@@ -13,15 +15,38 @@ if TYPE_CHECKING:
     from momlint.tools.flow.topology import OpenedTopology
 
 
-def evaluate(topologies: Iterable[OpenedTopology], options: Options) -> dict[OpenedTopology, Evaluation]:
-    """Return the evaluation of each bridged topology that has requirements. Each deployment is checked once."""
-    reports: dict[int, Report] = {}
-    evaluations = {}
+def evaluate(topology: OpenedTopology, options: Options) -> Evaluation:
+    """Return the evaluation of a topology's requirements."""
+    return evaluation_of(topology, report_on(topology.opened, options))
+
+
+def reports_on(
+    topologies: Iterable[OpenedTopology], options: Options, *, confirms: bool
+) -> dict[OpenedTopology, Report]:
+    """Check each routed topology, and each bridged one that has requirements, for ``diff``.
+
+    Unless it `confirms`, the solver checks a routed topology file only if the graph engine leaves it undecided.
+    """
+    of_deployments: dict[int, Report] = {}
+    reports = {}
     for topology in topologies:
-        if not (topology.bridged and topology.topology.topics):
-            continue
         opened = topology.opened
-        if id(opened) not in reports:
-            reports[id(opened)] = report_on(opened, options)
-        evaluations[topology] = evaluation_of(topology, reports[id(opened)])
-    return evaluations
+        if topology.bridged and not topology.topology.topics:
+            continue
+        if not opened.joined and opened.deployment is None:
+            reports[topology] = _report_on_document(topology, options, confirms=confirms)
+            continue
+        if id(opened) not in of_deployments:
+            of_deployments[id(opened)] = report_on(opened, options)
+        reports[topology] = of_deployments[id(opened)]
+    return reports
+
+
+def _report_on_document(topology: OpenedTopology, options: Options, *, confirms: bool) -> Report:
+    opened = replace(topology.opened, topologies=[topology.loaded])
+    options = replace(options, baseline=Baseline(), finds_corrections=False)
+    if not (confirms or topology.bridged) and options.engine == "auto":
+        report = report_on(opened, replace(options, engine="graph"))
+        if not report.summary.undecided:
+            return report
+    return report_on(opened, options)

@@ -89,7 +89,7 @@ def requirement_report(query: FlowQuery, routes: Sequence[ReplayedRoute]) -> tup
         return [], {}
     # The search for corrections changes no state, and takes far longer than the query.
     options = replace(query.options, finds_corrections=False, only_keys=frozenset(key for key, _ in required))
-    evaluation = evaluate([query.opened], options)[query.opened]
+    evaluation = evaluate(query.opened, options)
     lines, entries = [], []
     for key, route in required:
         if (entry := evaluation.get(key)) is None:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
-from itertools import combinations
 
 from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.records import Location, Weakening, location_of
 from momlint.model.topology import Link, LoadedTopology, Tolerate, Topology
+from momlint.model.topology.covered_failures import is_tolerated
 from momlint.model.topology.takeover import ROLES, targets_of
 from momlint.model.topology.tolerated import ToleratedCase, describe_cases
 
@@ -105,22 +105,7 @@ class FailureComparison:
             has_elements = links.issubset(colour.failed_links) and brokers.issubset(colour.failed_brokers)
             if has_elements and members.issubset(colour.failed_members):
                 return True
-        return any(self._tolerates(case, links, brokers, members) for case in self._after.cases)
-
-    def _tolerates(self, case: ToleratedCase, links: set[int], brokers: set[int], members: set[str]) -> bool:
-        groups = self._new.groups
-        useful = []
-        for index, group in enumerate(groups):
-            if links & {*group.links} or brokers & {*group.brokers} or members & {*group.members}:
-                useful.append(index)
-        for size in range(min(len(useful), case.groups.most + case.sites.most) + 1):
-            for failed in filter(case.covers_groups, combinations(useful, size)):
-                has_links = case.links.covers(links.difference(*(groups[index].links for index in failed)))
-                has_brokers = case.brokers.covers(brokers.difference(*(groups[index].brokers for index in failed)))
-                other_members = members.difference(*(groups[index].members for index in failed))
-                if has_links and has_brokers and len(other_members) <= case.brokers.most:
-                    return True
-        return False
+        return is_tolerated(self._new, links, brokers, members)
 
     def _newly_unprotected(self) -> Iterator[Weakening]:
         if not self._before.has_failures:

@@ -18,6 +18,7 @@ from momlint.comparison.promises.records import Location, Weakening, location_of
 from momlint.findings import Place
 from momlint.model.topology import LoadedTopology, Topic
 from momlint.model.topology.covering import TopicIndex, covers
+from momlint.model.topology.written_entries import topic_label
 
 _BUDGETS: Final[Mapping[str, Callable[[Topic], float | None]]] = {
     "`max_latency_ms`": lambda topic: topic.max_latency_ms,
@@ -129,7 +130,7 @@ class RouteComparison:
             if same is None or not same.topic.incomplete:  # Otherwise an error explains the loss.
                 by_entry.setdefault(self._old.origins.written(old.topic.place), []).append(old)
         for place, matches in by_entry.items():
-            key = str(place.path[-1]) if place.section == "topics" else matches[0].topic.name
+            key = topic_label(place, matches[0].topic.name)
             yield from self._of_entry(key, matches)
         if not self._topology.topics and self._topology.protocol != "relay" and self._old.configuration is None:
             yield from self._of_all_pairs()

@@ -63,6 +63,11 @@ def broker_entries(loaded: LoadedTopology) -> list[WrittenEntry]:
     return _grouped(loaded, (((designed.get(index) or broker).place, broker.id) for index, broker in numbered))
 
 
+def topic_label(written: Place, name: str) -> str:
+    """Return the key of a written entry of ``topics``, or the topic's `name` if a broker's list declares it."""
+    return str(written.path[-1]) if written.section == "topics" else name
+
+
 def _grouped(loaded: LoadedTopology, named_places: Iterable[tuple[Place, str]]) -> list[WrittenEntry]:
     entries: dict[Place, WrittenEntry] = {}
     for index, (place, name) in enumerate(named_places):

@@ -56,10 +56,12 @@ class _Version:
         self.names = [renamed.get(name, name) for name in relay.names]
         self.index = {name: number for number, name in enumerate(self.names)}
         self.subscriptions: dict[str, prefixes.PrefixIndex] = defaultdict(prefixes.PrefixIndex)
-        self._forbidding: dict[str, list[Topic]] = defaultdict(list)
+        #: The entries with ``never``, by their publishers.
+        self._forbidding: dict[int, list[Topic]] = defaultdict(list)
         for topic in relay.topology.topics:
-            for broker in topic.never:
-                self._forbidding[self.names[broker]].append(topic)
+            if topic.never:
+                for publisher in topic.publishers:
+                    self._forbidding[publisher].append(topic)
         for number, need in enumerate(relay.wanted):
             self.subscriptions[self.names[need.broker]].add(prefixes.prefix_of(need.pattern), number)
 
@@ -99,8 +101,8 @@ class _Version:
         relay, source = self.relay, self.index[origin]
         filters = (
             relay.language.filter(relay.topology.brokers[source].prefix + topic.filter)
-            for topic in self._forbidding.get(broker, ())
-            if source in topic.publishers and source not in topic.exempt_publishers(self.index[broker])
+            for topic in self._forbidding.get(source, ())
+            if self.index[broker] in topic.never and source not in topic.exempt_publishers(self.index[broker])
         )
         return any(self.classes.sets.matches(whole(pattern), example) for pattern in filters)
 
@@ -125,6 +127,11 @@ class Difference:
     def affected(self) -> Collection[str]:
         """Return the brokers whose messages may travel differently."""
         return self._affected.keys()
+
+    @property
+    def searches(self) -> int:
+        """Count the comparisons that the affected brokers need. Twins share one."""
+        return len({search for twins in self._affected.values() for search in twins.items()})
 
     def changes(
         self, origin: str, *, in_old: bool = True, in_new: bool = True, ignored: Collection[str] = ()

@@ -38,6 +38,11 @@ class FailureDifference:
             if scenario.colour is not None and scenario.colour.name == name:
                 yield from self._changes(scenario)
 
+    def count(self) -> int:
+        """Count the declared and the tolerated failures. Stop just after `MAX_FAILURES` of the latter."""
+        declared = sum(colour.has_failures for colour in self._new.topology.colours)
+        return declared + sum(1 for _ in islice(tolerated(self._new), MAX_FAILURES + 1))
+
     def breaking(self, normal: Sequence[FlowChange], *, has_same_filters: bool) -> Iterator[FlowChange]:
         """Yield each breaking change that `normal` lacks, with the first scenario that has it. Raise `TooLarge`."""
         if has_same_filters and _failover(self._old) == _failover(self._new):

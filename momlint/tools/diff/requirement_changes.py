@@ -96,7 +96,7 @@ class RequirementVersion:
         """Return the publishers with each result for all routes, in `colour` or else in normal operation."""
         rows = []
         for topology in self._topologies:
-            if topology.loaded.content:
+            if topology.loaded.content or not topology.bridged:
                 continue
             relay = relay_of(self._working(topology))
             declared = (scenario_in(relay, colour) for colour in relay.topology.colours if colour.name == self.colour)
@@ -159,10 +159,10 @@ def requirement_changes(old: RequirementVersion, new: RequirementVersion) -> Ite
             if new.colour is None:
                 yield from _newly_exposed(old.requirements[key], after)
         elif state is State.FAILS:
-            yield _change(after, before, breaking=True)
+            yield change_of(after, before, breaking=True)
         elif before is State.HOLDS and state is not State.HOLDS:
             is_error = after.finding is not None and after.finding.severity is Severity.ERROR
-            yield _change(after, before, breaking=is_error and key in new.incomplete)
+            yield change_of(after, before, breaking=is_error and key in new.incomplete)
 
 
 def _newly_violated(
@@ -174,7 +174,7 @@ def _newly_violated(
         # A route that a failing requirement lacked may only have been renamed.
         was_violated = before is State.FAILS and old.violated[record.topic].get(route, True)
         if is_violated and not was_violated:
-            yield _change(after, before, breaking=True)._replace(
+            yield change_of(after, before, breaking=True)._replace(
                 reason=f"the route from `{route.source}` to `{route.destination}` newly violates the requirement",
                 code=None,
                 cause=ChangedLine(record.file, record.line),
@@ -189,10 +189,11 @@ def _newly_exposed(before: EvaluatedRequirement, after: EvaluatedRequirement) ->
         return  # What stops with one member survives no key, and gets one finding for all.
     for domain, finding in after.by_domain.items():
         if domain not in before.by_domain:
-            yield _change(after._replace(finding=finding), State.FAILS, breaking=True)
+            yield change_of(after._replace(finding=finding), State.FAILS, breaking=True)
 
 
-def _change(after: EvaluatedRequirement, before: State | None, *, breaking: bool) -> RequirementChange:
+def change_of(after: EvaluatedRequirement, before: State | None, *, breaking: bool) -> RequirementChange:
+    """Describe the new state of a requirement by its finding."""
     record, finding = after.record, after.finding
     witness = None if finding is None else finding.witness
     failure = None

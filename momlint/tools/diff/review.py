@@ -2,36 +2,45 @@
 
 `review` groups the old and new topologies that share brokers or a network. Each group becomes one *section* of the
 report. It compares their requirements, stores, clients and message flows, first in normal operation and then after
-failures. A comparison that exceeds its limits is listed as undecided.
+failures. A comparison that exceeds its limits is listed as undecided, unless ``check`` decides all its routes.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
 from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.base.clock import limited
 from momlint.base.phrasing import listed
+from momlint.findings import Report
 from momlint.findings.change_records import FLOW_KINDS, ClientChange, DeploymentChanges, FlowChange, Review
 from momlint.findings.verdict import State
 from momlint.tools.diff.client_review import ClientReview, WorkingLinks, in_order
 from momlint.tools.diff.content import content_changes, message_changes
 from momlint.tools.diff.difference import Difference
+from momlint.tools.diff.entry_changes import entry_changes, entry_labels, promise_changes
 from momlint.tools.diff.fact_review import FactReview, drop_moved_facts
 from momlint.tools.diff.failures import FailureDifference
 from momlint.tools.diff.filter_values import value_changes
+from momlint.tools.diff.further_faults import FurtherFaults
 from momlint.tools.diff.matching import Matches, matched_brokers
 from momlint.tools.diff.network import comparable_relays
 from momlint.tools.diff.requirement_changes import RequirementVersion, requirement_changes
 from momlint.tools.diff.stores import strengthened_stores, weakened_stores
-from momlint.tools.flow.evaluation import Evaluation
+from momlint.tools.flow.evaluation import evaluation_of
 from momlint.tools.flow.topology import OpenedTopology
 
 _Change = TypeVar("_Change")
+
+#: If ``check`` decides the routes, flows are listed up to this product of publishers, brokers and scenarios.
+_MAX_FLOWS = 50_000
+_NORMAL_FLOWS = "the flows in normal operation"
 
 
 class _Task(NamedTuple):
@@ -57,19 +66,21 @@ def review(
     colour: str | None = None,
     working: WorkingLinks = lambda topology: topology.topology,
     message: str | None = None,
-    evaluations: Mapping[OpenedTopology, Evaluation] = MappingProxyType({}),
+    reports: Mapping[OpenedTopology, Report] = MappingProxyType({}),
     facts: FactReview | None = None,
 ) -> Review:
     """Compare two versions. Topologies that share brokers or a network are reported together.
 
     `colour` limits the comparison to the failure scenario of that name. `working` removes the broken links of a
     topology, which deliver nothing to clients. With a JSON `message`, links that select by content are compared only
-    for that message. `evaluations` holds what ``check`` decides about the requirements. `facts` compares the
+    for that message. `reports` holds the results of ``check``. `facts` compares the
     declared stores, rights and bindings.
     """
     result = Review(colour=colour, message=message)
     after_failures: list[tuple[DeploymentChanges, FailureDifference, Difference]] = []
     tasks: list[_Task] = []
+    evaluations = {topology: evaluation_of(topology, report) for topology, report in reports.items()}
+    proved: list[DeploymentChanges] = []
     for group in related([*olds, *news], [*matches, *_network_pairs([*olds, *news])]):
         before, after = (
             [topology for topology in group if topology in olds],
@@ -89,13 +100,14 @@ def review(
         if facts is not None and not _collect(facts.changes(before, after, pairs), section.facts):
             result.undecided.append(f"the declarations of `{section.name}`: the search space is too large")
         clients = ClientReview(before, after, working, required_after)
+        _compare_entries(before, pairs, section, result)
         for (old, new), shared in pairs.items():
+            has_report = new in reports and colour is None and not (new.bridged and new.loaded.configuration)
+            faults = FurtherFaults(old, new, reports.get(old), reports[new]) if has_report else None
             if old.loaded.content and new.loaded.content:
                 _compare_content(old, new, section, result, _in_other_parts(old, new, pairs))
             elif not old.bridged and not new.bridged:
-                from momlint.analysers.routed.difference import compare
-
-                section.routed.append(compare(old.topology, new.topology, progress, colour))
+                _compare_routed(old, new, faults, section, result, progress)
             elif (
                 old.bridged != new.bridged
                 or old.loaded.content
@@ -112,7 +124,20 @@ def review(
                 relays = comparable_relays(old.topology, new.topology)
                 difference = differences[old] = differences[new] = Difference(*relays, shared)
                 clients.add(old, new, shared, relays, difference)
-                after_failures.append((section, FailureDifference(*relays, shared), difference))
+                failures = FailureDifference(*relays, shared)
+                lists_failures = True
+                if faults is not None and _requires_only_topics(new):
+                    lists_failures = _add_bridged_faults(new, faults, failures.count(), section, result)
+                    if faults.is_sound and len(pairs) == 1:
+                        proved.append(section)
+                    unmatched = len(old.brokers) + len(new.brokers) - 2 * len(shared)
+                    if (difference.searches + unmatched) * len(new.brokers) > _MAX_FLOWS:
+                        section.unlisted.append(_NORMAL_FLOWS)
+                        continue
+                elif faults is not None:
+                    result.undecided += faults.add_to(section, ())
+                if lists_failures:
+                    after_failures.append((section, failures, difference))
                 tasks += [
                     _Task(section, difference, name, ignored=_compared_elsewhere(name, old, new, pairs))
                     for name in shared.values()
@@ -120,28 +145,108 @@ def review(
         if colour is None and any(topology.topology.client_hops for topology in group):
             progress("comparing the clients")
             _compare_clients(clients, section, result)
-        # All flows of a broker that only one version has are lost or gained.
         for topology in group:
-            is_old = topology in before
-            matched = matched_brokers(topology, pairs, is_old=is_old)
-            names = [name for name in topology.brokers if name not in matched]
-            added_or_removed = section.removed if is_old else section.added
-            added_or_removed.extend(names)
-            if topology.loaded.content:
-                if not matched:
-                    _compare_content(topology if is_old else None, None if is_old else topology, section, result)
-            elif names and topology.bridged:
-                difference = differences.get(topology) or _without_changes(topology)
-                tasks += [_Task(section, difference, name, in_old=is_old, in_new=not is_old) for name in names]
+            tasks += _unmatched(topology, pairs, differences.get(topology), section, result, is_old=topology in before)
     drop_moved_facts(result.deployments)
-    if colour is None:
+    _compare_flows(tasks, after_failures, proved, result, progress)
+    return result
+
+
+def _compare_flows(
+    tasks: Sequence[_Task],
+    after_failures: Sequence[tuple[DeploymentChanges, FailureDifference, Difference]],
+    proved: Sequence[DeploymentChanges],
+    result: Review,
+    progress: Callable[[str], None],
+) -> None:
+    """Add the flows of bridged topologies. In the `proved` sections, ``check`` has proved every needed delivery."""
+    if result.colour is None:
         _run(tasks, result, progress)
     for section, failures, difference in after_failures:
         progress("comparing the failure scenarios")
         _compare_failures(failures, difference, section, result)
+    for section in proved:
+        section.changes = [_as_dropped(change, section.removed) for change in section.changes]
     for section in result.deployments:
         section.changes = _merge_sources(section.changes)
-    return result
+
+
+def _unmatched(
+    topology: OpenedTopology,
+    pairs: Matches,
+    difference: Difference | None,
+    section: DeploymentChanges,
+    result: Review,
+    *,
+    is_old: bool,
+) -> list[_Task]:
+    """Record the brokers that only one version has, and return their tasks. All their flows are lost or gained."""
+    matched = matched_brokers(topology, pairs, is_old=is_old)
+    names = [name for name in topology.brokers if name not in matched]
+    added_or_removed = section.removed if is_old else section.added
+    added_or_removed.extend(names)
+    if topology.loaded.content:
+        if not matched:
+            _compare_content(topology if is_old else None, None if is_old else topology, section, result)
+    elif names and topology.bridged and _NORMAL_FLOWS not in section.unlisted:
+        difference = difference or _without_changes(topology)
+        return [_Task(section, difference, name, in_old=is_old, in_new=not is_old) for name in names]
+    return []
+
+
+def _compare_entries(
+    olds: Sequence[OpenedTopology], pairs: Matches, section: DeploymentChanges, result: Review
+) -> None:
+    if result.colour is not None or result.message is not None:
+        return
+    for old in olds:
+        successors = [new for earlier, new in pairs if earlier is old]
+        section.promises += [promise for promise in promise_changes(old, successors) if promise not in section.promises]
+        if len(pairs) == len(successors) == 1 and not (old.bridged and old.loaded.configuration):
+            section.entries += entry_changes(old, successors[0])
+
+
+def _compare_routed(
+    old: OpenedTopology,
+    new: OpenedTopology,
+    faults: FurtherFaults | None,
+    section: DeploymentChanges,
+    result: Review,
+    progress: Callable[[str], None],
+) -> None:
+    from momlint.analysers.routed.difference import compare
+
+    compared = compare(old.topology, new.topology, progress, result.colour, faults.witnesses() if faults else ())
+    section.routed.append(replace(compared, labels=entry_labels(old, new) if compared.changes else {}))
+    if faults is not None:
+        is_partial = compared.too_many or compared.omitted_subscribers
+        result.undecided += faults.add_to(section, None if is_partial else compared.left_out)
+
+
+def _requires_only_topics(version: OpenedTopology) -> bool:
+    """Return whether ``topics`` states every delivery that a bridged topology needs."""
+    topology = version.topology
+    has_other_clients = topology.partial_topics or topology.subscriptions is not None
+    return not (has_other_clients or any(broker.external for broker in topology.brokers))
+
+
+def _add_bridged_faults(
+    new: OpenedTopology, faults: FurtherFaults, scenarios: int, section: DeploymentChanges, result: Review
+) -> bool:
+    """Add the further faults that ``check`` finds. Return whether the failure scenarios are few enough to list."""
+    are_few = scenarios <= MAX_FAILURES and scenarios * len(new.brokers) ** 2 <= _MAX_FLOWS
+    if not are_few:
+        section.unlisted.append("the flows after failures")
+    # A flow does not show whether a message is late.
+    has_budgets = any(topic.has_latency_budget or topic.max_hops is not None for topic in new.topology.topics)
+    result.undecided += faults.add_to(section, () if are_few and not (scenarios and has_budgets) else None)
+    return are_few
+
+
+def _as_dropped(change: FlowChange, removed: Sequence[str]) -> FlowChange:
+    """Mark a loss in a topology whose requirements all hold. It concerns no route that is still required."""
+    is_unneeded = change.failure is None or {*change.destinations}.issubset(removed)
+    return change._replace(breaking=False) if change.kind in ("lost", "renamed") and is_unneeded else change
 
 
 def _without_changes(topology: OpenedTopology) -> Difference:

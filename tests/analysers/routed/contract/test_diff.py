@@ -88,6 +88,12 @@ class Side:
         end, walk, _ = walked(topology, tables, (arcs(topology, CALM), arcs(topology, failure)), source, dest)
         return tuple(walk) if end == "arrives" else None
 
+    def requires(self, failed: Named) -> bool:
+        tolerated = (named(self.topology, failure) for failure in promised(self.topology))
+        return failed in self.colours or any(
+            failed[0] <= links and failed[1] <= brokers for links, brokers in tolerated
+        )
+
     def knows(self, failed: Named) -> bool:
         if failed in self.colours:
             return True
@@ -114,6 +120,8 @@ def expected(old: Side, new: Side) -> set[tuple[str, str, str, Named]]:
                     kind = "mended" if before is None else "moved"
             elif was and not now and not down:
                 kind = "dropped"
+            if kind == "broken" and any(failed) and not new.requires(failed):
+                kind = "dropped" if was else ""
             if kind:
                 found.add((kind, source, dest, failed))
     for colour in old.topology.colours.keys() & new.topology.colours.keys():
