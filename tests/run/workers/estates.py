@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from itertools import combinations, islice
+from random import Random
+from typing import Any
 
 _HUBS = ("hub-a", "hub-b")
 
@@ -35,3 +37,21 @@ def bridged_estate(leaves: int, topics_per_leaf: int, *, has_mistake: bool) -> s
         topics += [f'  "{report}": {{publishers: [{leaf}], subscribers: [office]}}' for report in reports]
     lines += ["topics:", *topics, "colours: {green: [], red: [hub-a], blue: [hub-b], grey: [leaf-1]}"]
     return "\n".join(lines) + "\n"
+
+
+def tree_with_standbys(rng: Random) -> dict[str, Any]:
+    """Return a tree whose links move to random standbys, so that many failures close a cycle."""
+    brokers, links = [f"b{number}" for number in range(6)], []
+    for number in range(1, len(brokers)):
+        near, far = brokers[number], rng.choice(brokers[:number])
+        standby = rng.choice([broker for broker in brokers if broker not in (near, far)])
+        links.append({"between": [near, far], "alternatives": {far: [standby]}})
+    colours = {f"k{number}": rng.sample(brokers, rng.choice([1, 2])) for number in range(4)}
+    return {
+        "momlint": 1,
+        "brokers": brokers,
+        "routing": {"protocol": "relay", "guard": {"split_horizon": "connection"}},
+        "links": links,
+        "topics": {"a/#": {"publishers": brokers, "subscribers": brokers[-2:], "max_hops": 4}},
+        "failures": {"colours": colours, "tolerate": {"brokers": 1}},
+    }

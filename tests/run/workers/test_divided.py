@@ -26,10 +26,9 @@ from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
 from tests.analysers.routed.budgets.estates import random_estate
 from tests.analysers.routed.budgets.walker import set_budgets
-from tests.run.workers.estates import bridged_estate, routed_estate
+from tests.run.workers.estates import bridged_estate, routed_estate, tree_with_standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
-from tests.run.workers.test_topic_shards import tree_with_standbys
 from tests.run.workers.works import ScriptedWork
 from tests.support.budget import ALL
 from tests.support.checking import lint_files

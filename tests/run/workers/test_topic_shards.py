@@ -39,6 +39,7 @@ from tests.analysers.bridged.requirements.expected import expected_of
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.layers import layered
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
+from tests.run.workers.estates import tree_with_standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import fleet_with_colours
@@ -142,24 +143,6 @@ def checked(file: Path, runner: Copying | None, engine: EngineChoice = "graph") 
     """Check a file. The graph engine tries the tolerated failures one by one."""
     opened = open_bytes(file.read_bytes(), str(file), Access.of(str(file)))
     return check_variant(opened, Options(engine=engine), FleetServices(spread=runner and Parts(runner, least=0)))
-
-
-def tree_with_standbys(rng: Random) -> dict[str, Any]:
-    """Return a tree whose links move to random standbys, so that many failures close a cycle."""
-    brokers, links = [f"b{number}" for number in range(6)], []
-    for number in range(1, len(brokers)):
-        near, far = brokers[number], rng.choice(brokers[:number])
-        standby = rng.choice([broker for broker in brokers if broker not in (near, far)])
-        links.append({"between": [near, far], "alternatives": {far: [standby]}})
-    colours = {f"k{number}": rng.sample(brokers, rng.choice([1, 2])) for number in range(4)}
-    return {
-        "momlint": 1,
-        "brokers": brokers,
-        "routing": {"protocol": "relay", "guard": {"split_horizon": "connection"}},
-        "links": links,
-        "topics": {"a/#": {"publishers": brokers, "subscribers": brokers[-2:], "max_hops": 4}},
-        "failures": {"colours": colours, "tolerate": {"brokers": 1}},
-    }
 
 
 def test_faulty_colours_and_tolerated_failures_give_the_serial_report(tmp_path: Path) -> None:
