@@ -98,8 +98,6 @@ def compare(seed, monkeypatch):
 
     expected = oracle.judge(topology)
     expected.open |= codes & {*MEASURES, "MOM307", "MOM503"}
-    if "MOM409" not in codes and codes & {"MOM302", "MOM303"}:
-        expected.open.add("MOM409")  # The finding about a faulty row also covers its losses after failover.
     assert differences(topology, expected, report) == [], text
 
     budgets = [finding for finding in report.findings if finding.code in MEASURES]
