@@ -384,8 +384,7 @@ def _check_takeover(topology: Topology, found: Expected) -> None:
     for broker, adopters in topology.takeover.items():
         others = set(adopters) - {broker}
         together = others and any({broker, *others} <= failure[1] for failure in failures)
-        never = topology.declared and all(broker in failure[1] for failure in topology.colours.values())
-        if broker in adopters or together or never:
+        if broker in adopters or together:
             found.fires.add("MOM409")
     clients = {end for pair in topology.pairs for end in pair}
     clients.update(end for topic in topology.topics.values() for end in topic["publishers"] + topic["subscribers"])
