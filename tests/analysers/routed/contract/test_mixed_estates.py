@@ -17,8 +17,8 @@ from momlint.analysers.routed import analyser
 from momlint.analysers.routed.checks import find_mixed_scenario_loop
 from tests.analysers.routed.budgets import walker
 from tests.analysers.routed.contract import oracle
+from tests.analysers.routed.contract.comparing import differences
 from tests.analysers.routed.contract.mixed_estates import mixed_estate
-from tests.analysers.routed.contract.test_contract import differences
 from tests.analysers.routed.overlay.reductions import treat_as_large
 from tests.support.budget import ALL
 

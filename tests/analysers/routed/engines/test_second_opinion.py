@@ -66,7 +66,7 @@ def no_failures(topology):
 
 #: A faulty topology, and the attribute and value that hide its fault from the rules.
 BUGS = {
-    "healing overrides static rows": (STATIC, (build, "_with_static_routes", lambda _, key, hop, *__: (key, hop))),
+    "healing overrides static rows": (STATIC, (build, "_with_static_routes", lambda _, overlay, __: overlay)),
     "the last takeover target wins": (FAILOVER, (latency, "placed", at_last_target)),
     "no tie loses a message": (SQUARE + "routing: {tables: {c: {a: [d]}}}\n", (ties, "_lost_path", lambda _: None)),
     "static rows need no failures": (STATIC, (implied, "implied_failures", no_failures)),
