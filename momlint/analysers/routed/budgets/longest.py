@@ -19,7 +19,7 @@ import numpy as np
 
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, BudgetModel, Failed, Measure, Server
 from momlint.analysers.routed.budgets.trees import PathTree
-from momlint.analysers.routed.overlay.following import entry
+from momlint.analysers.routed.overlay import columns
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -252,8 +252,16 @@ class PathSearch:
         if self.model.has_recovery:
             while colours:
                 colour = first_colour(colours)
-                yield 1 << colour, towards.by_recovery_tables(source, colour)
-                colours &= colours - 1
+                choices = towards.by_recovery_tables(source, colour)
+                deciding = [self._failing_link.get(link, 0) for link in choices.links]
+                for broker in choices.brokers:
+                    deciding += (self._failing_broker.get(broker, 0), *towards.changed_hops(broker).values())
+                # Keep the colours that agree with this one about every failure and next hop on the way.
+                alike = colours
+                for mask in deciding:
+                    alike &= mask if mask >> colour & 1 else ~mask
+                yield alike, choices
+                colours &= ~alike
             return
         waiting = [(NOTHING_FAILED, colours)]
         while waiting:
@@ -279,6 +287,7 @@ class Towards:
         self.dest = dest
         self._takes_shortest_paths = not model.leaves_shortest_paths(dest)
         self._first_arcs: dict[tuple[int, Failed], list[Arc]] = {}
+        self._changed_hops: dict[int, dict[int, int]] = {}
 
     @cached_property
     def _tree(self) -> PathTree:
@@ -342,11 +351,31 @@ class Towards:
         choices = Choices(source, self.dest, {self.dest: []})
         broker = source
         while broker not in choices.steps:
-            next_hop, _ = entry(overlay, colour, self.dest, broker)
+            changes = (hop for hop, colours in self.changed_hops(broker).items() if colours >> colour & 1)
+            next_hop = next(changes, int(overlay.base[self.dest, broker]))
+            parallel = self._model.hops[broker].get(next_hop, ())
+            choices.links.update(arc.link for arc in parallel)
+            choices.brokers.update((broker, *(arc.head for arc in parallel)))
             choices.steps[broker] = self._taken(broker, [next_hop], failed)
             if choices.steps[broker]:
                 broker = next_hop
         return choices
+
+    def changed_hops(self, broker: int) -> dict[int, int]:
+        """Return the colours in which the recovery table of a broker overrides the base, by their next hop."""
+        if broker not in self._changed_hops:
+            colours, locations, hops = self._deltas
+            is_own = locations == broker
+            changes = self._changed_hops[broker] = {}
+            for colour, hop in zip(colours[is_own].tolist(), hops[is_own].tolist(), strict=True):
+                changes[hop] = changes.get(hop, 0) | 1 << colour
+        return self._changed_hops[broker]
+
+    @cached_property
+    def _deltas(self) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int32]]:
+        """Return the colour, the broker and the next hop of each delta for the destination."""
+        part = columns.towards(self._model.overlay, columns.DestinationBlock(self.dest, self.dest + 1))
+        return part.keys.colour_of(part.delta_key), part.keys.loc_of(part.delta_key), part.delta_next
 
     def detours(self, path: Sequence[int], failed: Failed) -> tuple[int, ...]:
         """Return the brokers of a path whose static route applies and starts no shortest path."""

@@ -36,7 +36,7 @@ _COLOURS = 1024
 #: The size of the lookup table from (colour, destination, broker) to a turn.
 _TABLE = 1 << 22
 #: The approximate number of base entries and deltas per block of destinations.
-_ENTRIES = 1 << 23
+_ENTRIES = 1 << 21
 
 
 def failing_walks(overlay: Overlay, question: RoutingQuery, bound: int) -> NDArray[np.int64]:

@@ -12,6 +12,8 @@ import numpy as np
 import pytest
 
 import momlint
+from momlint.analysers.routed.budgets.longest import PathSearch, Towards
+from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.graph import GraphEngine
 from momlint.analysers.routed.overlay import entries_used
 from momlint.analysers.routed.overlay.build import build_overlay
@@ -141,6 +143,19 @@ def assert_paths(model: Model, overlay: Overlay) -> None:
     assert list(map(overlay.keys.split, verdict.failing.tolist() if isinstance(verdict, Refuted) else ())) == lost
 
 
+def assert_budget_paths(model: Model, budgets: BudgetModel) -> None:
+    """Assert that the search for budgets gives each colour its own path, although it follows several at once."""
+    colours = len(model.colours)
+    search = PathSearch(budgets, budgets.overlay, np.arange(colours, dtype=np.int32))
+    for dest, source in model.needed:
+        parts = list(search.divided(Towards(budgets, dest), source, 2**colours - 1))
+        for colour, (failed_links, _) in enumerate(model.colours):
+            (arcs,) = (choices.longest_path("hops") for mask, choices in parts if mask >> colour & 1)
+            walk = model.walk(colour, dest, source)
+            assert [arc.head for arc in arcs or ()] == (walk[0][1:] if walk else [])
+            assert failed_links.isdisjoint(arc.link for arc in arcs or ())
+
+
 def has_cycle(model: Model, dest: int, *colours: int) -> bool:
     hops: dict[int, list[int]] = {}
     for colour, loc in product(colours, range(model.n)):
@@ -173,7 +188,9 @@ def test_planned_and_damaged_tables_agree_with_brute_force(monkeypatch: pytest.M
         model.recovery, model.rows = True, shortest_hops(model)
         for _ in range(random.randint(0, 8)):
             damage(model, random)
-        overlay = build_overlay(model.topology())
+        topology = model.topology()
+        overlay = build_overlay(topology)
+        assert_budget_paths(model, BudgetModel(topology, overlay))
         assert_paths(model, overlay)
         assert_transient_loops(model, overlay)
 
