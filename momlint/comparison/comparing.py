@@ -24,7 +24,7 @@ from momlint.base.shell_words import shell_word
 from momlint.comparison.arguments import ComparisonArguments
 from momlint.comparison.connections.check import ConnectionCheck
 from momlint.comparison.renames.check import RenameCheck
-from momlint.comparison.revisions.affected import is_within, may_supply_values
+from momlint.comparison.revisions.affected import is_grouped, is_within, may_supply_values
 from momlint.comparison.revisions.base_copy import BaseCopy, text_of
 from momlint.comparison.revisions.edited_files import EditedFiles, edited_files, relative_name
 from momlint.comparison.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
@@ -179,11 +179,17 @@ class BaseComparison:
     def _find_weaker_promises(self, options: Options) -> FileResult:
         if self._copy is None or self._effects is None:
             return FileResult()
-        if not any(isinstance(unit, str) or unit.described_by for unit in self._effects.old_units):
+        ungrouped: dict[str, list[Unit]] = {}
+        for unit in self._units:
+            if isinstance(unit, str) or is_grouped(unit) or unit.described_by is None:
+                continue
+            if not self._edited.isdisjoint(unit.files):
+                ungrouped.setdefault(unit.described_by.file, []).append(unit)
+        if not ungrouped and not any(isinstance(unit, str) or unit.described_by for unit in self._effects.old_units):
             return FileResult()
         from momlint.comparison.promises.check import find_weaker_promises
 
-        return find_weaker_promises(self._copy, self._effects.old_units, self._effects.new_units, options)
+        return find_weaker_promises(self._copy, self._effects.old_units, self._effects.new_units, ungrouped, options)
 
     def _find_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
         from momlint.comparison.regressions import Revisions, TouchedDeployments, find_regressions

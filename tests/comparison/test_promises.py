@@ -124,3 +124,10 @@ def test_an_unprotected_broker_is_an_exception():
     edit("topology.yaml", '{between: ["shop-*",', "{between: [shop-3, hub-a], latency_ms: 5}, {between: [{tag: big},")
     edit("topology.yaml", "failures:", "failures:\n  unprotected: [shop-3]")
     assert weaker_promises() == ["`unprotected` now lets a tolerated failure cut off `shop-3`"]
+
+
+def test_the_topology_file_of_a_deployment_is_compared():
+    shutil.copytree(Path(__file__).parents[2] / "examples" / "retail", ".", dirs_exist_ok=True)
+    commit()
+    edit("topology.yaml", "{links: 1}, ", "")
+    assert weaker_promises() == ["`tolerate` no longer covers the loss of any link"]

@@ -163,3 +163,17 @@ def test_all_commands_agree_with_the_walker(run, seed, monkeypatch):
     assert_why_agrees(run, new, rng)
     assert_view_agrees(new)
     assert_fix_breaks_nothing(new, safe=seed % 2 == 0)
+
+
+@pytest.mark.parametrize("seed", SEEDS if ALL else SEEDS[:10])
+def test_diff_passes_no_broken_route_that_it_does_not_list(run, seed, monkeypatch):
+    monkeypatch.setattr("momlint.analysers.routed.difference.MAX_PROMISED", 0)
+    monkeypatch.setattr("momlint.analysers.routed.compared_scope.MAX_ENTRIES", 1)
+    rng = Random(seed)
+    topology = random_topology(rng)
+    old, new = write("old.yaml", topology), write("new.yaml", edited(rng, topology))
+    cases = [(failed, *route) for failed in new.scenarios() if old.knows(failed) for route in new.routes()]
+    if any(old.route(*case).status == "holds" and new.route(*case).status in VIOLATED for case in cases):
+        assert run("diff", "old.yaml", "new.yaml").code in (1, 3)
+    else:
+        assert run("diff", "new.yaml", "new.yaml").code == 0

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
+from itertools import chain
 
 from momlint.base.old_files import old_name
 from momlint.comparison.promises.records import Weakening
@@ -17,17 +18,26 @@ from momlint.model.topology import LoadedTopology
 from momlint.readers.inputs.model import Unit, Workspace, file_count
 from momlint.readers.inputs.opened import without_included
 from momlint.readers.inputs.opening import open_unit
+from momlint.readers.inputs.units import units_of
 
 _HELP = "restore it, unless the change means to promise less"
 
 
 def find_weaker_promises(
-    base: BaseCopy, old_units: Sequence[Unit], new_units: Sequence[Unit], options: Options
+    base: BaseCopy,
+    old_units: Sequence[Unit],
+    new_units: Sequence[Unit],
+    ungrouped: Mapping[str, Sequence[Unit]],
+    options: Options,
 ) -> FileResult:
-    """Return a note for each promise of the base that the work tree weakens."""
+    """Return a note for each promise of the base that the work tree weakens.
+
+    `ungrouped` holds the edited deployments that neither list has, such as those of Terraform, by their topology file.
+    """
+    kinds = {file: base.kinds[file] for file in ungrouped if file in base.kinds}
     with base.entered():
-        olds = _topologies(old_units, base.workspace)
-    news = _topologies(new_units, options.workspace())
+        olds = _topologies([*old_units, *units_of([*kinds], base.workspace, kinds)], base.workspace)
+    news = _topologies([*new_units, *chain(*ungrouped.values())], options.workspace())
     in_new_files = [loaded for file in news if file not in olds for loaded in news[file]]
     weakenings: list[Weakening] = []
     for file, topologies in olds.items():
@@ -50,13 +60,15 @@ def find_weaker_promises(
 
 def _topologies(units: Sequence[Unit], workspace: Workspace) -> dict[str, list[LoadedTopology]]:
     """Open the units that have a topology file, and return their topologies by that file."""
-    written = [unit for unit in units if isinstance(unit, str) or unit.described_by]
+    written = [unit for unit in units if isinstance(unit, str) or (unit.described_by and not unit.is_supplement)]
     all_opened = [workspace.in_time(partial(open_unit, unit, workspace), file_count(unit)) for unit in written]
     by_file: dict[str, list[LoadedTopology]] = {}
     for opened in without_included(all_opened):
         description = opened.deployment.described_by if opened.deployment else None
         file = description.file if description else opened.source.file
-        by_file.setdefault(os.path.normpath(file), []).extend(opened.topologies)
+        # The document that describes a deployment has no topology of its own.
+        parts = [loaded for loaded in opened.topologies if loaded.topology or not description]
+        by_file.setdefault(os.path.normpath(file), []).extend(parts)
     return by_file
 
 

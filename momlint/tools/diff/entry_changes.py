@@ -8,7 +8,7 @@ from typing import Literal
 from momlint.comparison.promises.failures import link_keys
 from momlint.comparison.promises.weakening import weaker_promises
 from momlint.findings.change_records import ChangedLine, EntryChange, WeakerPromise
-from momlint.model.topology.written_entries import written_entries
+from momlint.model.topology.written_entries import broker_entries, written_entries
 from momlint.tools.flow.topology import OpenedTopology
 
 
@@ -29,7 +29,7 @@ def entry_labels(*versions: OpenedTopology) -> dict[str, str]:
     """Return the key of the entry that declares each broker. A later version wins."""
     labels = {}
     for version in versions:
-        for entry in written_entries(version.loaded).brokers:
+        for entry in broker_entries(version.loaded):
             labels |= {version.brokers[broker]: entry.label for broker in entry.members}
     return labels
 

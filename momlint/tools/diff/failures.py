@@ -19,6 +19,7 @@ from momlint.analysers.bridged.model.scenarios import (
     is_tolerated,
     scenario_in,
     scenario_of,
+    tolerance_of,
     tolerated,
 )
 from momlint.analysers.bridged.search.arrivals import bit_set
@@ -39,9 +40,9 @@ class FailureDifference:
                 yield from self._changes(scenario)
 
     def count(self) -> int:
-        """Count the declared and the tolerated failures. Stop just after `MAX_FAILURES` of the latter."""
+        """Count the declared and the tolerated failures."""
         declared = sum(colour.has_failures for colour in self._new.topology.colours)
-        return declared + sum(1 for _ in islice(tolerated(self._new), MAX_FAILURES + 1))
+        return declared + tolerance_of(self._new).failures
 
     def breaking(self, normal: Sequence[FlowChange], *, has_same_filters: bool) -> Iterator[FlowChange]:
         """Yield each breaking change that `normal` lacks, with the first scenario that has it. Raise `TooLarge`."""
