@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from momlint.analysers.catalogue import selector_named
+from momlint.analysers.catalogue import rule_names, selector_named
 from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.failures import FailureComparison
 from momlint.comparison.promises.records import Location, Weakening, location_of
 from momlint.comparison.promises.routes import RouteComparison
-from momlint.lint.selection import CHANGE_RULES
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.covering import covers
 from momlint.model.topology.places.entry_places import ignored_code_place
@@ -79,7 +78,7 @@ def _new_suppressions(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weak
     before = _suppressions(old)
     for selector, lines in _suppressions(new).items():
         known = before.get(selector, {})
-        is_about_change = any(code.startswith(selector) for code in CHANGE_RULES)
+        is_about_change = any(rule.family == "changes" and rule.code.startswith(selector) for rule in rule_names())
         if len(lines) > len(known) and not is_about_change:
             added = [location for location, text in lines.items() if text not in known.values()] or [*lines]
             yield Weakening("new-exception", phrase("newly-ignored", rule=selector), added[-1])
