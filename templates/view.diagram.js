@@ -3,7 +3,7 @@
 const READABLE_SCALE = 0.94;
 const TALLEST_FRAME = 1000;
 const ZOOM_BAR = 26;
-const FEW_BROKERS = 20;
+const FEW_BROKERS = 12;
 
 // The SVG element of each link, broker and client. The members of a group share one element.
 let links = [];

@@ -224,7 +224,8 @@ def _states(
         states.append(DrawnScenario("", "supposed", (), ()))
     known = {FailedElements(state.links, state.brokers) for state in states}
     extra: list[FailedElements] = []
-    picture.tolerated = "none" if topology.tolerate is None else "all"
+    if topology.tolerate is not None:
+        picture.tolerated = "all"
     # Recovery routes exist only for the declared scenarios. Without them, any failure can be traced.
     if topology.recovery_rows is None:
         if supposed is not None and supposed not in known:
