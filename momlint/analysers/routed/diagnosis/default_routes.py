@@ -11,19 +11,20 @@ from momlint.findings import Affected, Draft, Place
 
 
 def merge_by_route(context: SourceMap, drafts: list[Draft]) -> list[Draft]:
-    """Merge the findings of one rule that are at the same row of a table file."""
+    """Merge the findings of one rule that are at the same default route of a table file."""
     rows = context.file_rows
-    if rows is None or not rows.table.shared:
+    if rows is None or len(drafts) < 2:
         return drafts
+    defaults = rows.default_places()
     groups: dict[Place | int, list[Draft]] = {}
     for index, draft in enumerate(drafts):
-        is_at_row = draft.place.document == rows.document and draft.place.path and "destinations" in draft.data
-        groups.setdefault(draft.place if is_at_row else index, []).append(draft)
+        is_at_default = draft.place in defaults and "destinations" in draft.data
+        groups.setdefault(draft.place if is_at_default else index, []).append(draft)
     return [merged for group in groups.values() for merged in _merged(context, group)]
 
 
 def _merged(context: SourceMap, drafts: Sequence[Draft]) -> Sequence[Draft]:
-    """Return the finding with the greatest impact, with the destinations of all. An exact route keeps its findings."""
+    """Return the finding with the greatest impact, with the destinations of all. One destination needs no merge."""
     if len(drafts) == 1:
         return drafts
     destinations: dict[str, None] = {}

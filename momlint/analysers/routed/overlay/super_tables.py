@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.colour_sets import compact, starts_of
 from momlint.analysers.routed.overlay.excerpt import BlockReport
+from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.findings import Place
 from momlint.model.topology.resolution.recovery_arrays import RouteArrays
 from momlint.model.topology.resolution.recovery_patterns import PatternRows
@@ -129,6 +130,11 @@ class FileRows(Sequence[RecoveryRow]):
             inverted=bool(table.inverted[row]),
             is_shared=row >= table.rows - table.shared,
         )
+
+    def default_places(self) -> set[Place]:
+        """Return the locations of the default routes."""
+        positions = distinct(self.table.position[self.table.rows - self.table.shared :])
+        return {row_place(self.document, position) for position in positions.tolist()}
 
     def table_places(self) -> dict[int, Place]:
         """Map each broker that has routes to the location of its table, which is the start of the file."""

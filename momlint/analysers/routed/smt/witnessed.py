@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 import numpy as np
 
 from momlint.analysers.routed.overlay.arcs import is_two_way, with_arcs
+from momlint.analysers.routed.overlay.columns import blocks, towards
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.keys import Packing
 from momlint.analysers.routed.overlay.ragged import distinct
@@ -48,6 +49,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.questions.witness import Witnesses
+    from momlint.analysers.routed.smt.script_data import PathScript
     from momlint.analysers.solving.limits import SolverLimits
 
 #: The solver searches by itself if the messages of a query meet about this many routing entries at most. That search
@@ -142,7 +144,7 @@ class WitnessedEngine(SmtEngine):
         limits = self._limits()
         rows: set[tuple[int, int, int]] = set()
         bound = question.bound if question.kind == "arrive-within" else None
-        for section in walks(overlay, replace(question, kind="arrive"), batch=_ENTRIES):
+        for section in _sections(overlay, replace(question, kind="arrive")):
             entries = EntryGraph(section)
             counts = self._witnesses.hop_counts(entries.onward, entries.lengths)
             ends = np.where(entries.lengths == 0, 0, NEVER)
@@ -287,6 +289,15 @@ def _without_one_way_links(overlay: Overlay) -> Overlay:
 def _is_split(part: NDArray[np.int64], up: NDArray[np.bool_]) -> bool:
     """Return whether the live brokers are in more than one component."""
     return bool((part[up] != part[up][:1]).any())
+
+
+def _sections(overlay: Overlay, question: RoutingQuery) -> Iterator[PathScript]:
+    """Yield the `walks` of a query. The encoder copies its deltas, so it gets one block of destinations at a time."""
+    for block in blocks(overlay):
+        inside = (question.dests >= block.first) & (question.dests < block.last)
+        if inside.any():
+            part = replace(question, sources=question.sources[inside], dests=question.dests[inside])
+            yield from walks(towards(overlay, block), part, batch=_ENTRIES)
 
 
 def _batches(overlay: Overlay, colours: int) -> Iterator[slice]:
