@@ -17,9 +17,9 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import reduce
+from functools import cache, partial, reduce
 from operator import or_
 from typing import NamedTuple
 
@@ -80,7 +80,9 @@ def short_tables(
     shortened: set[int] = set()
     with_defaults: set[int] = set()
     destinations, branches = [*brokers, DEFAULT], list(_branches(root))
-    for location, rows in _rows_by_broker(table, masks):
+    reached_by = cache(partial(_reached_by, table, masks))
+    for location in np.unique(table.broker).tolist():
+        rows = _rows_of(table, masks, location)
         announce_step("shortening table", location, len(brokers))
         hops_to: defaultdict[int, dict[int, int]] = defaultdict(dict)
         for to, via, mask in rows:
@@ -90,7 +92,7 @@ def short_tables(
             shortened.add(location)
             with_defaults.add(location)
             if _has_common_exception(rows, branches, least_saving):
-                _add_defaults(hops_to, defaults, location, down)
+                _add_defaults(hops_to, defaults, location, reached_by)
                 routes = _BrokerTable(location, hops_to, brokers, down, masks).routes(root, {})
         else:
             routes = _BrokerTable(location, hops_to, brokers, down, masks).routes(root, {})
@@ -130,30 +132,37 @@ def _has_common_exception(rows: Sequence[tuple[int, int, int]], branches: Sequen
 
 
 def _add_defaults(
-    hops_to: defaultdict[int, dict[int, int]], defaults: _Hops, location: int, down: Sequence[int]
+    hops_to: defaultdict[int, dict[int, int]],
+    defaults: _Hops,
+    location: int,
+    reached_by: Callable[[int], Mapping[int, int]],
 ) -> None:
-    """Give each destination of the broker `location` the default next hops that its exact routes do not override."""
-    for to, failed in enumerate(down):
-        if to == location:
-            continue
-        hops = hops_to[to]
-        closed = reduce(or_, hops.values(), failed)
-        for via, colours in defaults.items():
-            if provided := colours & ~closed:
+    """Restore the exact routes that the default routes of the broker `location` have replaced."""
+    for via, colours in defaults.items():
+        for to, reachable in reached_by(via).items():
+            hops = hops_to[to]
+            if to != location and (provided := colours & reachable & ~reduce(or_, hops.values(), 0)):
                 hops[via] = hops.get(via, 0) | provided
 
 
-def _rows_by_broker(table: RecoveryTable, masks: ColourMasks) -> Iterator[tuple[int, list[tuple[int, int, int]]]]:
-    """Yield each broker with the destination, next hop and colours of its rows. `table` is sorted by broker."""
-    locations, firsts = np.unique(table.broker, return_index=True)
-    for location, first, last in zip(locations.tolist(), firsts, [*firsts[1:], table.rows], strict=False):
-        bounds = (table.start[first : last + 1] - table.start[first]).tolist()
-        listed = table.listed[table.start[first] : table.start[last]].tolist()
-        columns = (column[first:last].tolist() for column in (table.to, table.via, table.inverted))
-        rows = []
-        for index, (to, via, inverted) in enumerate(zip(*columns, strict=True)):
-            rows.append((to, via, masks.mask(listed[bounds[index] : bounds[index + 1]], inverted)))
-        yield location, rows
+def _reached_by(table: RecoveryTable, masks: ColourMasks, hub: int) -> dict[int, int]:
+    """Return the colours in which a transit broker reaches each destination."""
+    reached = {hub: masks.every}
+    for to, _, colours in _rows_of(table, masks, hub):
+        reached[to] = reached.get(to, 0) | colours
+    return reached
+
+
+def _rows_of(table: RecoveryTable, masks: ColourMasks, location: int) -> list[tuple[int, int, int]]:
+    """Return the destination, next hop and colours of each row of a broker. `table` is sorted by broker."""
+    first, last = np.searchsorted(table.broker, np.array((location, location + 1), np.int32))
+    bounds = (table.start[first : last + 1] - table.start[first]).tolist()
+    listed = table.listed[table.start[first] : table.start[last]].tolist()
+    columns = (column[first:last].tolist() for column in (table.to, table.via, table.inverted))
+    rows = []
+    for index, (to, via, inverted) in enumerate(zip(*columns, strict=True)):
+        rows.append((to, via, masks.mask(listed[bounds[index] : bounds[index + 1]], inverted)))
+    return rows
 
 
 def _prefix_tree(prefix: str, members: list[int], names: Sequence[str], levels: int) -> _Prefix:
