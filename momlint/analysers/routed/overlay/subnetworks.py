@@ -52,8 +52,8 @@ def _best_connectors(overlay: Overlay, is_connector: NDArray[np.bool_]) -> list[
     """
     costs = exact_costs(overlay.n, overlay.arc_cost).whole.tolist()
     tails, heads = overlay.arc_tail.tolist(), overlay.arc_head.tolist()
-    link_may_fail = overlay.failed_link.any(axis=0)[overlay.arc_link].tolist()
-    broker_may_fail = overlay.failed_broker.any(axis=0).tolist()
+    link_may_fail = np.asarray(overlay.failed_link.any(axis=0))[overlay.arc_link].tolist()
+    broker_may_fail = np.asarray(overlay.failed_broker.any(axis=0)).tolist()
     start = np.searchsorted(overlay.arc_tail, np.arange(overlay.n + 1)).tolist()
     paths_between: dict[tuple[int, int], list[tuple[int, int, bool]]] = defaultdict(list)
     for first in np.flatnonzero(is_connector[overlay.arc_head]).tolist():
