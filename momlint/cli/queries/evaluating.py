@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from momlint.findings.baseline import Baseline
 from momlint.lint import Options, report_on
+from momlint.source.collector import collector_paused
 from momlint.tools.flow.evaluation import Evaluation, evaluation_of
 
 if TYPE_CHECKING:
@@ -34,7 +35,8 @@ def reports_on(
         if topology.bridged and not topology.topology.topics:
             continue
         if not opened.joined and opened.deployment is None:
-            reports[topology] = _report_on_document(topology, options, confirms=confirms)
+            with collector_paused():
+                reports[topology] = _report_on_document(topology, options, confirms=confirms)
             continue
         if id(opened) not in of_deployments:
             of_deployments[id(opened)] = report_on(opened, options)
