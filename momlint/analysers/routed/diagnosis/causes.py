@@ -366,15 +366,17 @@ class Causes:
         overlay = context.overlay
         if not len(context.topology.topics) or not context.has_rows:
             return []
-        broken, question = context.unused_not_arriving, context.unused_pairs
+        broken = context.unused_not_arriving
         if broken.size and context.topology.takeover:
             # A route that `takeover` moves is required, so MOM409 reports it.
             colour, _, _, source, dest = self.lost_after_failover
             broken = without(broken, distinct(overlay.keys.pack(colour, dest, source)))
         if not broken.size:
             return []
+        sources, dests = overlay.keys.split_pair(context.pairs_of(broken))
+        colours = distinct(overlay.keys.colour_of(broken))
         cut = context.refuted(
-            RoutingQuery("connected", question.sources, question.dests, question.colours),
+            RoutingQuery("connected", sources.astype(np.int32), dests.astype(np.int32), colours.astype(np.int32)),
             "whether a path exists for pairs that no topic needs",
         )
         # An unreachable destination has no correct entry, so skip the disconnected pairs.
