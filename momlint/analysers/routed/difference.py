@@ -202,7 +202,8 @@ class _Side:
             return self.needs.pairs[np.isin(keys.split_pair(self.needs.pairs)[1], homes)]
         source, dest = np.repeat(np.arange(count), homes.size), np.tile(homes, count)
         is_route = (source != dest) | np.isin(source, split_brokers(self.topology.takeover))
-        return keys.pair(source[is_route], dest[is_route])
+        routes: NDArray[np.int64] = keys.pair(source[is_route], dest[is_route])
+        return routes
 
     def next_hops(self, failed: _Names, dests: NDArray[np.int64]) -> NDArray[np.int64]:
         """Return the next hops towards `dests` as int64[len(dests), loc]. Brokers are indices into `names`."""

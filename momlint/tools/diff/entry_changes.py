@@ -27,7 +27,7 @@ def entry_changes(old: OpenedTopology, new: OpenedTopology) -> list[EntryChange]
 
 def entry_labels(*versions: OpenedTopology) -> dict[str, str]:
     """Return the key of the entry that declares each broker. A later version wins."""
-    labels = {}
+    labels: dict[str, str] = {}
     for version in versions:
         for entry in broker_entries(version.loaded):
             labels |= {version.brokers[broker]: entry.label for broker in entry.members}
