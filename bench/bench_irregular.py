@@ -8,8 +8,8 @@ A case is a shape of `bench.irregular`, or one of these:
     commands   `trace`, `why`, `plan` and `--certificate` on that file
     mesh       ``bench/estates/deduplicated-mesh.yaml``, with both engines and with the graph engine
 
-Each row is one run with `--no-cache --jobs 1`. A unit is the CPU time of checking ``routers.yaml``, with the version
-of --before if it is given. It is the median of three runs. `planned` has at most 600 brokers, and only the largest
+Each row is one run, and a check has `--no-cache --jobs 1`. A unit is the median CPU time of three checks of
+``routers.yaml``, with the version of --before if it is given. `planned` has at most 600 brokers, and only the largest
 size of a shape runs with its mistake. --baseline adds a plain search for the budgets, which needs scipy.
 
 The benchmark fails if a run reaches --limit, a sound estate is not proved, or a mistake is not reported.
@@ -65,7 +65,7 @@ class Benchmark:
 
     def plan(self, path: Path) -> Run:
         """Give a topology recovery tables in a CSV file."""
-        return command(CHECKOUT, path, self.limit, "plan", "--jobs", "1", "--in-place", "--output", "routes.csv")
+        return command(CHECKOUT, path, self.limit, "plan", "--in-place", "--output", "routes.csv")
 
     def check_shape(self, shape: str, brokers: int, *, has_mistake: bool) -> Run:
         """Check one estate. The time excludes planning."""
@@ -114,10 +114,10 @@ class Benchmark:
         self.record("check of the plan", check(CHECKOUT, path, self.limit), "proved")
 
     def time_mesh(self) -> None:
-        """Time the deduplicated mesh without and with z3."""
+        """Time the deduplicated mesh without and with z3. Its one plain link brings a duplicate."""
         path = self.save((CHECKOUT / "bench/estates/deduplicated-mesh.yaml").read_text(encoding="utf-8"))
-        graph = self.record("mesh, graph engine", check(CHECKOUT, path, self.limit, "--engine", "graph"), "proved")
-        self.record("mesh", check(CHECKOUT, path, self.limit), "proved", graph=graph)
+        graph = self.record("mesh, graph engine", check(CHECKOUT, path, self.limit, "--engine", "graph"), "not-proved")
+        self.record("mesh", check(CHECKOUT, path, self.limit), "not-proved", graph=graph)
 
 
 def main() -> int:
