@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import time
 
 from momlint.base.clock import note_waiting
@@ -41,6 +42,8 @@ class ProcessLimit:
 
 def _cpu_seconds_of(pid: int) -> float | None:
     """Return the CPU time of a process and its children, or None if the system does not show it."""
+    if sys.platform != "linux":
+        return None
     try:
         with open(f"/proc/{pid}/stat", "rb") as stream:
             # The program's name is in brackets and may contain spaces. See proc_pid_stat(5) for the fields.

@@ -16,7 +16,7 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from momlint.base.components import connected
-from momlint.base.drives import relative_path
+from momlint.base.drives import nearness, relative_path
 from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import Parsed, real_path
 from momlint.model.network.peers import Resolution
@@ -486,7 +486,9 @@ def _folder(deployment: Deployment) -> str:
     files = [*deployment.main_files]
     if deployment.server_files and not deployment.has_only_servers:
         files = [file for file in files if file not in deployment.server_files]
-    return os.path.commonpath([*{enclosing_folders(file)[0] for file in files}])
+    folders = {enclosing_folders(file)[0] for file in files}
+    first = min(folders)
+    return os.path.commonpath([folder for folder in folders if nearness(folder, first)])  # Skip other drives.
 
 
 def deployments_named(name: str, deployments: Sequence[Deployment]) -> list[Deployment]:

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
+from momlint.base.drives import relative_path
 from momlint.base.phrasing import phrase
 from momlint.findings import Fix, Problem
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
@@ -127,4 +128,4 @@ def _may_be_patch(resource: KubernetesObject, cluster: KubernetesCluster) -> boo
 
 
 def _path_of(resource: KubernetesObject, cluster: KubernetesCluster) -> str:
-    return os.path.relpath(resource.file, inventory_of(cluster).repository.root).replace(os.sep, "/")
+    return relative_path(resource.file, inventory_of(cluster).repository.root)

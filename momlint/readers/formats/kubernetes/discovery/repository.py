@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 
 from momlint.base.access import MAX_LOOKED_AT, Access
+from momlint.base.drives import relative_path
 from momlint.base.labels import VARIANT_WORDS
 from momlint.base.literals import matches
 from momlint.base.screening import NameTest, SearchedFiles, read_if_matching
@@ -116,7 +117,7 @@ class ManifestRepository:
 
     def folders_above(self, file: str) -> list[str]:
         """Return the folders from that of `file` up to the root."""
-        depth = os.path.relpath(file, self.root).count(os.sep)
+        depth = relative_path(file, self.root).count("/")
         return [join(folder_of(file), "../" * up) for up in range(depth + 1)]
 
     def from_top(self, path: Scalar) -> str | None:
@@ -129,14 +130,14 @@ class ManifestRepository:
             return None
         above = [join(self.root, "../" * up) for up in range(1, relative.count("/") + 2)]
         for folder in (*reversed(self.folders_above(path.source.file)), *above):
-            file = join(self.root, os.path.relpath(join(folder, relative), self.root))
+            file = join(self.root, relative_path(join(folder, relative), self.root))
             if self.access.has(file) and os.path.exists(file):
                 return file
         return None
 
     def words(self, file: str) -> frozenset[str]:
         """Return the words in the path of a file."""
-        return words_of(os.path.splitext(os.path.relpath(file, self.root))[0])
+        return words_of(os.path.splitext(relative_path(file, self.root))[0])
 
 
 def words_of(text: str) -> frozenset[str]:

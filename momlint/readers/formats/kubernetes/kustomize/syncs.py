@@ -13,6 +13,7 @@ from fnmatch import fnmatchcase
 from functools import cached_property
 from itertools import islice, product, starmap
 
+from momlint.base.drives import relative_path
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.filesystem import exists
@@ -69,7 +70,7 @@ class Sync:
         """Return the key whose pattern may leave out a file of the deployed `folder`."""
         for key, needs_match in (("exclude", False), ("include", True)):
             if pattern := text_of(self.directory, key):
-                path = os.path.relpath(file, folder).replace(os.sep, "/")
+                path = relative_path(file, folder)
                 if _matches_glob(path, pattern) is not needs_match:
                     return self.directory.at[key]
         return None

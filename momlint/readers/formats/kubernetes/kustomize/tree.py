@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from momlint.base.access import Access
+from momlint.base.drives import relative_path
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import allow_lists
@@ -66,7 +67,7 @@ class KustomizationTree:
 
     def relative(self, file: str) -> str:
         """Return the path of a file from the root."""
-        return os.path.relpath(file, self._root)
+        return relative_path(file, self._root)
 
     def _load(self, file: str, parents: tuple[str, ...]) -> None:
         """Parse a kustomization, read the files that it refers to, and load its bases and transformers.

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator
 from functools import cached_property
 from pathlib import PurePath
 
+from momlint.base.drives import relative_path
 from momlint.base.hosts import DEFAULT_NAMESPACE
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.kubernetes.discovery.repository import YAML, ManifestRepository, environment_of, words_of
@@ -68,7 +69,7 @@ class Neighbours:
             if not self._is_in_other_environment(file):
                 code = re.sub(r"(?m)^[ \t]*#.*", "", self.repository.source(file).text.text)
                 if re.search(pattern, code):
-                    return os.path.relpath(file, self.repository.root)
+                    return relative_path(file, self.repository.root)
         return ""
 
     def unparsed(self, *words: str) -> str:
@@ -77,7 +78,7 @@ class Neighbours:
             if file in self.repository.errors and all(file in self.repository.containing(word) for word in words):
                 is_rendered = file in self._project.rendered
                 if not is_rendered and not self._is_foreign(file) and self._is_in_own_chart_or_plain(file):
-                    return os.path.relpath(file, self.repository.root)
+                    return relative_path(file, self.repository.root)
         return ""
 
     def _is_in_own_chart_or_plain(self, file: str) -> bool:
