@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 from momlint.base.nouns import BROKER, Noun
 from momlint.readers.inputs.overview import real_location
 from momlint.source.node_names import NO_NAMES, NodeNames
+from momlint.tools.view.results import RequirementSummary  # noqa: F401  the target of the old name `Summary`
 
 if TYPE_CHECKING:
     from momlint.findings import Place, Position

@@ -22,7 +22,8 @@ def _in_folder(tmp_path, monkeypatch):
 
 
 def test_a_renamed_stateful_set_names_the_queues_that_it_leaves():
-    (finding,) = check_change(BIKES, {MANIFEST: RENAMED, "topology.yaml": None}).findings
+    finding, *dropped_promises = check_change(BIKES, {MANIFEST: RENAMED, "topology.yaml": None}).findings
+    assert {note.code for note in dropped_promises} == {"MOM857"}
     assert (finding.code, finding.severity) == ("MOM843", "warning")
     assert RENAMED.splitlines()[finding.span.start.line - 1] == "  name: broker"
     assert "`data-broker-0/mnesia`" in finding.message
