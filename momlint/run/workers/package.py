@@ -22,7 +22,7 @@ _FOLDERS: tuple[resources.Folder, ...] = ("rules", "templates")
 _TIMESTAMP = (1980, 1, 1, 0, 0, 0)
 #: The modules that a check may import on a worker, with their requirements as in ``pyproject.toml``.
 REQUIREMENTS = {
-    "bcrypt": "bcrypt>=4.1",
+    "bcrypt": "bcrypt>=4.1.1",
     "dotenv": "python-dotenv>=1.0",
     "jinja2": "jinja2>=3.1",
     "numpy": "numpy>=1.26",
@@ -37,7 +37,7 @@ REQUIREMENTS = {
     "tree_sitter_hcl": "tree-sitter-hcl>=1.2",
     "tree_sitter_toml": "tree-sitter-toml>=0.7",
     "yaml": "pyyaml>=6.0.1",
-    "z3": "z3-solver>=4.12",
+    "z3": "z3-solver>=4.13",
 }
 
 

@@ -151,7 +151,7 @@ def test_workers_without_the_packages(needs_spark: None, tmp_path: Path) -> None
     ran = check(tmp_path, PYSPARK_PYTHON=str(tmp_path / "bare" / "bin" / "python"))
     assert ran.returncode == 2
     assert "momlint: error: --spark: the workers failed: No module named " in ran.stderr
-    assert '"z3-solver>=4.12"` on every worker' in ran.stderr
+    assert '"z3-solver>=4.13"` on every worker' in ran.stderr
     assert "Traceback" not in ran.stderr
 
 
