@@ -12,15 +12,15 @@ from momlint.base import drives
 @pytest.mark.parametrize(
     ("path", "relative", "is_within", "shared"),
     [
-        (r"C:\work\deploy\compose.yaml", "deploy/compose.yaml", True, r"C:\work"),
-        (r"C:\work\..data", "..data", True, r"C:\work"),
-        (r"C:\workshop", "../workshop", False, "C:\\"),
-        (r"D:\work\compose.yaml", "D:/work/compose.yaml", False, ""),
-        (r"\\server\share\work", "//server/share/work", False, ""),
+        (r"C:\mill\deploy\compose.yaml", "deploy/compose.yaml", True, r"C:\mill"),
+        (r"C:\mill\..data", "..data", True, r"C:\mill"),
+        (r"C:\millshop", "../millshop", False, "C:\\"),
+        (r"D:\mill\compose.yaml", "D:/mill/compose.yaml", False, ""),
+        (r"\\server\share\mill", "//server/share/mill", False, ""),
     ],
 )
 def test_a_path_is_compared_with_a_folder(monkeypatch, path, relative, is_within, shared):
     monkeypatch.setattr(drives, "os", SimpleNamespace(path=ntpath, sep="\\", curdir=".", pardir=".."))
-    assert drives.relative_path(path, r"C:\work") == relative
-    assert drives.is_within(path, r"C:\work") == is_within
-    assert drives.nearness(path, r"C:\work") == len(shared)
+    assert drives.relative_path(path, r"C:\mill") == relative
+    assert drives.is_within(path, r"C:\mill") == is_within
+    assert drives.nearness(path, r"C:\mill") == len(shared)
