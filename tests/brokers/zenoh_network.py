@@ -47,7 +47,7 @@ class Relays:
         return {self._selector.get_key(end).data[0] for end in self._peers}
 
     def cut(self, links):
-        """Close and refuse the connections of these links, and accept those of the others."""
+        """Close and refuse the connections of these links."""
         self.down = links
         for end in [*self._peers]:
             if end in self._peers and self._selector.get_key(end).data[0] in links:
@@ -193,14 +193,24 @@ class Network:
         return paths
 
 
+def colour_faults(design, failed, proved):
+    """Start new routers, let them converge, and return the faults after one failure.
+
+    Colours cannot share routers. Links close faster than they reconnect, so the failures of two colours would overlap
+    for a moment. If that cuts a router off, Zenoh can lose its subscriptions.
+    """
+    with ExitStack() as stack:
+        network = Network(design, stack)
+        normal_faults = network.faults(set(), proved)
+        return network.faults(failed, proved) if failed else normal_faults
+
+
 def main():
     for design, proved in json.load(sys.stdin):
         faults = {}
-        with ExitStack() as stack:
-            network = Network(design, stack)
-            for colour, failed in design["failures"]["colours"].items():
-                for key, fault in network.faults(set(failed), set(proved)).items():
-                    faults.setdefault(key, f"{fault} in {colour}")
+        for colour, failed in design["failures"]["colours"].items():
+            for key, fault in colour_faults(design, set(failed), set(proved)).items():
+                faults.setdefault(key, f"{fault} in {colour}")
         print(json.dumps(faults), flush=True)
 
 
