@@ -35,7 +35,9 @@ def drafts(text: str) -> list[Draft]:
 
 @pytest.mark.parametrize(("name", "codes"), [("plant", []), ("growing", ["MOM807"])])
 def test_an_example(name: str, codes: list[str]) -> None:
-    assert [draft.code for draft in drafts((EXAMPLES / f"{name}.yaml").read_text(encoding="utf-8"))] == codes
+    found = drafts((EXAMPLES / f"{name}.yaml").read_text(encoding="utf-8"))
+    # The hub and the three links towards the cloud are single points of failure.
+    assert [draft.code for draft in found] == codes + ["MOM501"] * 4
 
 
 def test_copies_under_different_topics_are_not_duplicates() -> None:

@@ -64,7 +64,7 @@ def test_a_long_topic_does_not_count_as_shrinking() -> None:
     assert traced(relay, "a", "/".join("t" * 200)) == Counter([("b", "all")])
 
 
-@pytest.mark.parametrize(("subscription", "codes"), [("all", []), ("t/#", ["MOM803"])])
+@pytest.mark.parametrize(("subscription", "codes"), [("all", ["MOM501"]), ("t/#", ["MOM803"])])
 def test_a_subscription_sees_only_the_fixed_topic(subscription: str, codes: list[str]) -> None:
     clients = f"publications: [{{at: a, filter: t/#}}]\nsubscriptions: [{{at: b, filter: {subscription}}}]"
     assert [code for code, _ in findings(topology(route("filter: t/#, to: all"), more=clients))] == codes

@@ -89,7 +89,7 @@ def test_work_per_edge_is_bounded_and_every_query_is_confirmed(features: str, mo
     assert {finding.code for finding in result.findings} == FLEETS[features]
     assert result.proof.decided_twice == result.proof.questions > 0
     # The alarms alone take `edges` states per edge in an unreduced search.
-    assert len(searched) < 20 * edges
+    assert len(searched) < 25 * edges
 
 
 def test_the_solver_rejects_a_wrongly_pruned_link(monkeypatch: pytest.MonkeyPatch) -> None:

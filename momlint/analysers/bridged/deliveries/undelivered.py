@@ -93,6 +93,12 @@ def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
         yield UndeliveredMessage(source, topic, relay.wanted[number], None, is_owed, diversion=diversion)
 
 
+def explain(outcomes: Outcomes, messages: Sequence[UndeliveredMessage]) -> None:
+    """Set the `changes` of each message that has no `diversion`. Raises `ReplayError` if one arrives."""
+    pathless = [message for message in messages if message.diversion is None]
+    _add_changes(outcomes, [pathless], [(message.source, message.topic) for message in pathless])
+
+
 def _add_changes(
     outcomes: Outcomes, lacking: Sequence[list[UndeliveredMessage]], order: Sequence[tuple[int, Tokens]]
 ) -> None:

@@ -221,12 +221,14 @@ class Goals:
                 targets: dict[ViolationGoal, list[_Target]] = defaultdict(list)
                 receivers: dict[ViolationGoal, list[tuple[int, Condition]]] = defaultdict(list)
                 for need, condition, number in subscriptions:
-                    if classes.share(topic_class, _UNCHANGED, relay.as_called(need, origins[0]).pattern) is False:
+                    meeting = [place for place in places[need.broker] if classes.meets(topic_class, place[1], need)]
+                    share = classes.share(topic_class, _UNCHANGED, relay.as_called(need, origins[0]).pattern)
+                    # A link may rename the class so that it matches.
+                    if share is False and not (meeting and need.is_listed):
                         continue
                     # The subscription is owed the class if it has the same filter, and every publisher delivers.
                     delivering = delivered[number] | 1 << union.wanted[number].broker
                     is_owed = need.pattern is pattern and not (need.local or declared_at[pattern] & ~delivering)
-                    meeting = (place for place in places[need.broker] if classes.meets(topic_class, place[1], need))
                     ignored = ~served[delivered[number]] | 1 << need.broker
                     goal = ViolationGoal("MOM502", "", is_exact=is_exact and is_owed)
                     targets[goal].append(_Target(condition, _nodes(unrolled, meeting), ignored))

@@ -11,7 +11,7 @@ integers with one bit per member.
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 from typing import TypeAlias
 
@@ -20,6 +20,8 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.propagation.coverage import Deliveries, Expectation, PublicationCoverage, bit_set
 from momlint.analysers.bridged.search.graph import MAX_STATES, Guards, StateSearch
 from momlint.analysers.bridged.search.states import Group
+from momlint.analysers.bridged.search.topic_class import Rewritten
+from momlint.base.components import connected
 
 #: A unit of failure: a connection's name or a broker's index.
 Unit: TypeAlias = str | int
@@ -42,10 +44,10 @@ class Outages:
         extended = self._with_standbys()
         if len(extended.arcs) > len(relay.arcs):
             coverage = PublicationCoverage(extended)
-        for expectation in coverage.expectations:
+        for expectation in _independent_parts(extended, coverage.expectations):
             graph = _ClassGraph(extended, coverage, expectation)
             if any(self._missing(graph, set())):
-                raise TooLarge  # the standby links changed which deliveries are expected
+                graph.expect_only(graph.propagate(len(relay.arcs), set()))
             for unit, leaf in graph.units(relay):
                 self._carried[unit].append((graph, leaf))
 
@@ -103,6 +105,24 @@ class Outages:
                     yield number, missing
 
 
+def _independent_parts(relay: Relay, expectations: Iterable[Expectation]) -> Iterator[Expectation]:
+    """Divide each wide class among senders whose messages never meet, as when each site's link adds its own prefix."""
+    for expectation in expectations:
+        topic_class, senders, groups = expectation
+        if len(topic_class.steps) <= _WIDE or len(senders) == 1 or topic_class.deep:
+            yield expectation
+            continue
+        starts = {(sender, Rewritten()): sender for sender in senders}
+        hops = []
+        for spot, steps in topic_class.steps.items():
+            hops += [(spot, (relay.arcs[step.arc].head, step.topic)) for step in steps]
+        for spots in connected(topic_class.steps, hops):
+            own_senders = [starts[spot] for spot in spots if spot in starts]
+            own = bit_set(own_senders)
+            if own_groups := [(numbers, sources & own) for numbers, sources in groups if sources & own]:
+                yield Expectation(topic_class, own_senders, own_groups)
+
+
 class _ClassGraph:
     """The state graph of one class. A node stands for the states that differ only in their incoming connection.
 
@@ -139,6 +159,18 @@ class _ClassGraph:
                 delivering = [node for node, topic in topics[need.broker] if coverage.meets(topic_class, topic, need)]
                 self.needs.setdefault(need.broker, []).append((number, sources, delivering))
         self._drop_dead_ends()
+
+    def expect_only(self, reaching: Sequence[int]) -> None:
+        """Keep the deliveries that work in a result of `propagate`. Others may need a standby link, for example."""
+        groups: dict[int, int] = defaultdict(int)
+        for needs in self.needs.values():
+            for position, (number, sources, nodes) in enumerate(needs):
+                arriving = 0
+                for node in nodes:
+                    arriving |= sources & reaching[node]
+                needs[position] = number, arriving, nodes
+                groups[arriving] |= 1 << number
+        self.groups = [(numbers, sources) for sources, numbers in groups.items()]
 
     def _drop_dead_ends(self) -> None:
         subscribed = {node for needs in self.needs.values() for _, _, nodes in needs for node in nodes}

@@ -18,6 +18,7 @@ from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Gr
 from momlint.analysers.bridged.failure_search.suspects import Suspects, are_few
 from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches, loss_of, without_cut_off
 from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
+from momlint.analysers.bridged.fault_tolerance.indirect import IndirectDeliveries
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
@@ -115,14 +116,16 @@ def interrupted_deliveries(outcomes: Outcomes, left: Outcomes, scenario: Scenari
 
     `left` holds the outcomes after the failure. Raises `TooLarge` if they are incomplete.
     """
-    lost = _interrupted(scenario, delivered(outcomes), delivered(left))
+    indirect = IndirectDeliveries(outcomes)
+    lost = _interrupted(scenario, delivered(outcomes, indirect), delivered(left), indirect)
     return sorted((source, number) for number, sources in lost.items() for source in members_of(sources))
 
 
-def delivered(outcomes: Outcomes) -> Deliveries:
+def delivered(outcomes: Outcomes, indirect: IndirectDeliveries | None = None) -> Deliveries:
     """Return the other brokers whose matching messages all reach each subscription. Raises `TooLarge`.
 
-    The subscription's own broker counts too if a split failover may separate it from the publishers there.
+    The subscription's own broker counts too if a split failover may separate it from the publishers there. So do the
+    origins of `indirect` deliveries.
     """
     if not outcomes.whole:
         raise TooLarge
@@ -132,6 +135,9 @@ def delivered(outcomes: Outcomes) -> Deliveries:
         deliveries = {}
         for (source, number), is_complete in served(outcomes.unreduced).items():
             deliveries[number] = deliveries.get(number, 0) | is_complete << source
+    if indirect is not None:
+        for number, sources in indirect.pairs.items():
+            deliveries[number] = deliveries.get(number, 0) | sources
     for message in diverted(outcomes):
         if message.is_owed:
             deliveries[message.number] = deliveries.get(message.number, 0) & ~(1 << message.source)
@@ -153,7 +159,7 @@ def _separable(relay: Relay) -> Iterator[tuple[int, int]]:
             yield number, need.broker
 
 
-def _interrupted(scenario: Scenario, before: Deliveries, after: Deliveries) -> Deliveries:
+def _interrupted(scenario: Scenario, before: Deliveries, after: Deliveries, indirect: IndirectDeliveries) -> Deliveries:
     """Return the lost deliveries. The clients of a failed broker are exempt unless another broker takes them over."""
     lost: Deliveries = {}
     down = bit_set(scenario.down)
@@ -166,7 +172,10 @@ def _interrupted(scenario: Scenario, before: Deliveries, after: Deliveries) -> D
                 for publisher, target in scenario.moved.publishers.items()
                 if target is not None and not arriving >> target & 1
             )
-            lost[number] = sources & ((~down & ~arriving) | bit_set(cut_off))
+            direct = sources & ~indirect.pairs.get(number, 0)
+            lost[number] = direct & ((~down & ~arriving) | bit_set(cut_off))
+    for message in indirect.stopped(scenario, scenario.relay):
+        lost[message.number] |= before[message.number] & 1 << message.origin
     return lost
 
 
@@ -205,9 +214,9 @@ class _Losses:
 
     def __init__(self, outcomes: Outcomes) -> None:
         wanted = outcomes.relay.wanted
-        self.delivered = {
-            number: sources for number, sources in delivered(outcomes).items() if not wanted[number].required
-        }
+        self._indirect = IndirectDeliveries(outcomes)
+        deliveries = delivered(outcomes, self._indirect)
+        self.delivered = {number: sources for number, sources in deliveries.items() if not wanted[number].required}
         self._outcomes = outcomes
         # The shortcuts assume that any remaining path delivers, and that a delivery joins two brokers.
         coverage = None if outcomes.relay.has_choices or any(_separable(outcomes.relay)) else _coverage(outcomes)
@@ -263,7 +272,7 @@ class _Losses:
             after_failure = Outcomes(scenario.relay, engine="graph")
             after_failure.compute()
             after = delivered(after_failure)
-        lost = _interrupted(scenario, self.delivered, after)
+        lost = _interrupted(scenario, self.delivered, after, self._indirect)
         if exemptions is not None:
             lost = without_cut_off(scenario.normal, lost, exemptions)
         return loss_of(lost.items())

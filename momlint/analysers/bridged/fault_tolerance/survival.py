@@ -33,6 +33,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import (
     named_when_tolerated,
 )
 from momlint.analysers.bridged.fault_tolerance.failed_targets import has_failed_targets
+from momlint.analysers.bridged.fault_tolerance.indirect import IndirectDeliveries
 from momlint.analysers.bridged.fault_tolerance.resilience import delivered, interruption
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
 from momlint.analysers.bridged.fault_tolerance.unprotected import RequiredPublishers
@@ -453,7 +454,13 @@ class Survival:
     @cached_property
     def _expected(self) -> dict[int, int]:
         """Return the declared publishers that reach each subscription in normal operation, if they are known."""
-        return {} if self._relay.publishes_anything or not self._outcomes.whole else delivered(self._outcomes)
+        if self._relay.publishes_anything or not self._outcomes.whole:
+            return {}
+        return delivered(self._outcomes, self._indirect)
+
+    @cached_property
+    def _indirect(self) -> IndirectDeliveries:
+        return IndirectDeliveries(self._outcomes)
 
     @cached_property
     def _missed_normally(self) -> dict[tuple[Place, int], int]:
@@ -465,6 +472,21 @@ class Survival:
             missed[key] = missed.get(key, 0) | publishers
         return missed
 
+    def _missing(self, scenario: Scenario, after: Outcomes) -> list[UndeliveredMessage]:
+        """Return the messages that miss a subscription in a colour, with one for each stopped indirect delivery."""
+        messages = [*undelivered.missing(after)]
+        reported: dict[Need, int] = defaultdict(int)
+        for message in messages:
+            reported[message.need] |= (1 << message.source) | message.others if message.is_known else -1
+        indirect = []
+        for number, _, server, topic, diversion in self._indirect.stopped(scenario, after.relay):
+            need = after.relay.wanted[number]
+            if not reported[need] >> server & 1:
+                reported[need] |= 1 << server
+                indirect.append(UndeliveredMessage(server, topic, need, None, diversion=diversion))
+        undelivered.explain(after, indirect)
+        return messages + indirect
+
     def _missed_subscriptions(
         self, scenario: Scenario, after: Outcomes, exemptions: ScenarioExemptions, exempt: Exempt
     ) -> Iterator[UndeliveredMessage]:
@@ -473,7 +495,7 @@ class Survival:
         Add to `exempt` the subscriptions without a known publisher that the colour disconnects.
         """
         numbers = {need: number for number, need in enumerate(scenario.relay.wanted)}
-        for message in undelivered.missing(after):
+        for message in self._missing(scenario, after):
             need = message.need
             if need.local or need.broker in scenario.down:
                 continue

@@ -137,6 +137,11 @@ class Need(NamedTuple):
     local: bool = False
     required: bool = False
 
+    @property
+    def is_listed(self) -> bool:
+        """Return whether a subscription is an entry of ``subscriptions``, and not a binding or a part of ``topics``."""
+        return not (self.local or self.required) and self.place.section != "topics"
+
 
 @dataclass(frozen=True)
 class Relay:

@@ -11,8 +11,9 @@ from __future__ import annotations
 
 import copy
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import nullcontext
+from dataclasses import dataclass, field
 from functools import partial, reduce
 from operator import or_
 from typing import NamedTuple, Protocol, TypeAlias
@@ -57,11 +58,41 @@ class _Publication(NamedTuple):
     broker: int
 
 
+@dataclass
+class _Origins:
+    """The sets of origins that decide which deliveries to one subscription are indirect."""
+
+    #: Some of their messages arrive.
+    reaching: int = 0
+    #: The subscription receives or expects topics of a publication that its filter does not cover.
+    uncovered: int = 0
+    #: The subscription misses topics of a publication that its filter covers.
+    broken: int = 0
+
+    def update(self, other: _Origins) -> None:
+        """Add the origins for further topics."""
+        self.reaching |= other.reaching
+        self.uncovered |= other.uncovered
+        self.broken |= other.broken
+
+
+@dataclass
+class _Expecting:
+    """The subscriptions with one filter, and the origins that owe them a class. `examples` is as in `CoverageGap`."""
+
+    numbers: list[int]
+    examples: list[tuple[int, Tokens]] = field(default_factory=list)
+    origins: int = 0
+    #: The origins with a publication that the filter covers.
+    covered: int = 0
+
+
 class CoveragePart(NamedTuple):
     """The results for some topics. A pickled pattern has a new identity, so `served` and `heard` use indices."""
 
     expected: dict[int, int]
     gaps: dict[int, list[CoverageGap]]
+    origins: dict[int, _Origins]
     served: list[int]
     heard: dict[int, int]
     classes: list[TopicClass]
@@ -106,6 +137,10 @@ class PublicationCoverage:
         self._splitter = Classes(relay, self.scope)
         self._sets = self._splitter.sets
         self._filters: dict[Tokens, tuple[list[tuple[Pattern, list[int]]], PrefixIndex]] = {}
+        self._listed: dict[Need, list[int]] = defaultdict(list)
+        for number, need in enumerate(relay.wanted):
+            if need.is_listed:
+                self._listed[need].append(number)
         self._senders = PrefixIndex()
         self._publications = self._index_publications()
         self._published = PrefixIndex(prefix_of(publication.pattern) for publication in self._publications)
@@ -131,6 +166,7 @@ class PublicationCoverage:
     def _clear(self) -> None:
         self.expected: dict[int, int] = defaultdict(int)
         self.gaps: dict[int, list[CoverageGap]] = defaultdict(list)
+        self._origins: dict[int, _Origins] = defaultdict(_Origins)
         self.served: set[Need] = set()
         self.heard: dict[Pattern, int] = defaultdict(int)
         self.classes: list[TopicClass] = []
@@ -149,6 +185,7 @@ class PublicationCoverage:
         return CoveragePart(
             part.expected,
             part.gaps,
+            part._origins,
             [number for number, need in enumerate(self._relay.wanted) if need in part.served],
             {number: origins for number, origins in heard.items() if origins},
             part.classes,
@@ -165,6 +202,8 @@ class PublicationCoverage:
             self.expected[number] |= origins
         for number, gaps in part.gaps.items():
             self.gaps[number] += gaps
+        for number, further in part.origins.items():
+            self._origins[number].update(further)
         for number, origins in part.heard.items():
             self.heard[self._publications[number].pattern] |= origins
         self.served.update(self._relay.wanted[number] for number in part.served)
@@ -183,6 +222,15 @@ class PublicationCoverage:
             for gap in gaps:
                 delivered[number] &= ~gap.origins
         return delivered
+
+    def indirect(self) -> Deliveries:
+        """Return the deliveries that `momlint.analysers.bridged.fault_tolerance.indirect` checks."""
+        deliveries: Deliveries = {}
+        for number, origins in sorted(self._origins.items()):
+            own = 1 << self._relay.wanted[number].broker
+            if indirect := origins.reaching & origins.uncovered & ~origins.broken & ~own:
+                deliveries[number] = indirect
+        return deliveries
 
     def meets(self, found: TopicClass, topic: Rewritten, need: Need) -> bool:
         """Return whether one of `classes` matches a subscription after remapping."""
@@ -219,21 +267,49 @@ class PublicationCoverage:
         for publication, _ in parts:
             self.heard[publication.pattern] |= heard & publication.origins
         using = bit_set(sender for sender in senders if self._is_used_at(topic_class, sender))
-        groups = []
-        for numbers, examples in self._expectations(topic_class, parts, using):
-            origins = 0
-            for senders_of_example, _ in examples:
-                origins |= senders_of_example
-            groups.append((numbers, origins))
-            for number in numbers:
+        groups = self._add_uncovered([publication for publication, _ in parts], received)
+        for expecting in self._expectations(topic_class, parts, using):
+            groups.append((expecting.numbers, expecting.origins))
+            for number in expecting.numbers:
                 need = self._relay.wanted[number]
-                others = origins & ~(1 << need.broker)
+                others = expecting.origins & ~(1 << need.broker)
                 self.expected[number] |= others
                 if absent := others & ~received.get(need, 0):
-                    self.gaps[number].append(CoverageGap(absent, examples))
+                    self.gaps[number].append(CoverageGap(absent, expecting.examples))
+                    self._origins[number].broken |= absent & expecting.covered
+                    self._origins[number].uncovered |= absent & ~expecting.covered
         self._keep_reachable(topic_class, senders)
         if groups:
             self.expectations.append(Expectation(topic_class, senders, groups))
+
+    def _add_uncovered(
+        self, publications: Sequence[_Publication], received: dict[Need, int]
+    ) -> list[tuple[list[int], int]]:
+        """Record and return the subscriptions that receive a class from uncovered publications, with the origins."""
+        by_filter: dict[Hashable, int] = {}
+        groups: dict[int, list[int]] = defaultdict(list)
+        for need, origins in received.items():
+            for number in self._listed.get(need, ()):
+                spellings = need.pattern, need.elsewhere
+                if spellings not in by_filter:
+                    by_filter[spellings] = self._uncovered_origins(need, publications)
+                self._origins[number].reaching |= origins
+                if uncovered := origins & by_filter[spellings]:
+                    self._origins[number].uncovered |= uncovered
+                    groups[uncovered].append(number)
+        return [(numbers, origins) for origins, numbers in groups.items()]
+
+    def _uncovered_origins(self, need: Need, publications: Sequence[_Publication]) -> int:
+        """Return the origins of the publications that have a topic outside a subscription's filter."""
+        uncovered = 0
+        for published, origins, broker in publications:
+            pattern, prefix = self._relay.as_called(need, broker).pattern, prefix_of(published)
+            if pattern is None or pattern is published:
+                continue
+            topics = Constrained((whole(published),), ())
+            if not (overlap(prefix, prefix_of(pattern)) and self._covers(pattern, topics, prefix)):
+                uncovered |= origins
+        return uncovered
 
     def _is_used_at(self, topic_class: TopicClass, origin: int) -> bool:
         """Return whether a broker forwards a class or subscribes to it."""
@@ -272,24 +348,28 @@ class PublicationCoverage:
 
     def _expectations(
         self, topic_class: TopicClass, parts: Sequence[tuple[_Publication, Tokens]], using: int
-    ) -> Iterable[tuple[list[int], list[tuple[int, Tokens]]]]:
+    ) -> Iterable[_Expecting]:
         """Pair the subscriptions of each filter with the origins that must deliver a class to them.
 
         An origin must if the filter covers its whole publication, or the part of it that the origin uses.
         """
-        expected: dict[int, tuple[list[int], list[tuple[int, Tokens]]]] = {}
+        expected: dict[int, _Expecting] = {}
         for (published, origins, broker), example in parts:
             for pattern, numbers in self._subscribed(broker, example):
                 covered = self._covers(pattern, Constrained((whole(published),), ()), prefix_of(published))
                 if covered or self._covers(
                     pattern, topic_class.topics.part(whole(published)), topic_class.topics.beginning
                 ):
-                    pair = origins if covered else origins & using, example
-                    expected.setdefault(id(numbers), (numbers, []))[1].append(pair)
+                    owing = origins if covered else origins & using
+                    expecting = expected.setdefault(id(numbers), _Expecting(numbers))
+                    expecting.examples.append((owing, example))
+                    expecting.origins |= owing
+                    if covered:
+                        expecting.covered |= origins
         return expected.values()
 
     def _covers(self, pattern: Pattern, topics: Constrained, prefix: Tokens) -> bool:
-        """Return whether a filter that matches one of `topics` matches all. They all begin with `prefix`."""
+        """Return whether a filter matches all `topics`. They begin with `prefix`, which overlaps the filter's."""
         if is_subtree(pattern) and len(prefix_of(pattern)) <= len(prefix):
             return True
         return self._sets.example(Constrained(topics.inside, (*topics.outside, whole(pattern)))) is None

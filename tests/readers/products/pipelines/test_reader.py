@@ -406,7 +406,10 @@ def test_delivery_in_a_manifest(processors, expected):
     write({"edge.conf": mosquitto(), "hub.conf": mosquitto()})
     write({"p.yaml": pipeline(mqtt(["in/#"]), mqtt(f"edge/{KEPT}", "hub"), *processors)})
     write({"topology.yaml": yaml.safe_dump(manifest)})
-    assert outcome() == expected
+    report = check(".")
+    # The pipeline is a single point of failure.
+    assert {finding.code for finding in report.findings} == {"MOM501", *expected.split()}
+    assert verdict(report).startswith("Proved") == (not expected)
 
 
 @pytest.mark.parametrize(("topic", "expected"), [("in/a", [LOOP]), ("out", [])])
