@@ -112,12 +112,13 @@ def _independent_parts(relay: Relay, expectations: Iterable[Expectation]) -> Ite
         if len(topic_class.steps) <= _WIDE or len(senders) == 1 or topic_class.deep:
             yield expectation
             continue
-        starts = {(sender, Rewritten()): sender for sender in senders}
+        nodes = {spot: node for node, spot in enumerate(topic_class.steps)}
+        starts = {nodes[sender, Rewritten()]: sender for sender in senders}
         hops = []
         for spot, steps in topic_class.steps.items():
-            hops += [(spot, (relay.arcs[step.arc].head, step.topic)) for step in steps]
-        for spots in connected(topic_class.steps, hops):
-            own_senders = [starts[spot] for spot in spots if spot in starts]
+            hops += [(nodes[spot], nodes[relay.arcs[step.arc].head, step.topic]) for step in steps]
+        for component in connected(nodes.values(), hops):
+            own_senders = [starts[node] for node in component if node in starts]
             own = bit_set(own_senders)
             if own_groups := [(numbers, sources & own) for numbers, sources in groups if sources & own]:
                 yield Expectation(topic_class, own_senders, own_groups)
