@@ -102,7 +102,7 @@ def _claims(report: Report, *, with_provisos: bool) -> Iterator[str]:
         required = proof.required_routes + (summary.pairs if _has_routed_pairs(report) else 0)
         yield counted(required, "required route delivers", "required routes deliver")
     if delivers and proof.with_subscriptions:
-        yield "every declared subscription receives its messages"
+        yield "every declared subscription receives messages, including each publication that its filter covers"
     if delivers and _has_routed_pairs(report) and not proof.required_routes:
         routes = counted(summary.pairs, "publisher-to-subscriber route" if summary.topics else "broker-to-broker route")
         topics = f" ({counted(summary.topics, 'topic')})" if summary.topics else ""

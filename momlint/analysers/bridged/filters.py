@@ -10,11 +10,14 @@ written.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import cached_property
 from typing import Final
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, begins, exactly, whole
-from momlint.analysers.bridged.model.form import ArcFilter, Relay
+from momlint.analysers.bridged.model.form import ArcFilter, Need, Relay
+from momlint.analysers.bridged.model.scenarios import failover_targets_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.usage import FilterUsage
 from momlint.base.phrasing import listed, phrase
@@ -29,7 +32,7 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
     of them is used.
     """
     relay, usage = outcomes.relay, FilterUsage(outcomes)
-    fed_otherwise = _fed_otherwise(relay)
+    fed_otherwise, after_takeover = _fed_otherwise(relay), _TakeoverUsage(outcomes)
     reported: set[Place] = set()
     for number, arc in enumerate(relay.arcs):
         may_be_unmatched = arc.tail not in fed_otherwise and any(entry.given for entry in arc.entries)
@@ -76,7 +79,7 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 continue  # the search has not followed these messages; AMQP definitions have no filters
             elif arc.max_hops is not None and usage.matches_any(arc.tail, entry.pattern):
                 continue  # the hop limit blocks the messages, not the filter
-            elif relay.declared and not relay.publishes_anything:
+            elif relay.declared and not relay.publishes_anything and not after_takeover.may_use(number, position):
                 reported.add(entry.place)
                 tail = relay.names[arc.tail]
                 yield Draft(
@@ -105,15 +108,64 @@ def _used_in_reverse(relay: Relay, usage: FilterUsage, number: int) -> Iterator[
 
 def _fed_otherwise(relay: Relay) -> set[int]:
     """Return the failover targets of links, the external publishers, and all brokers reachable from them."""
+    sources = [standby for link in relay.topology.links for _, standbys in link.alternatives for standby in standbys]
+    sources += [need.broker for need in relay.published if relay.topology.brokers[need.broker].external]
+    return _reachable(relay, sources)
+
+
+def _reachable(relay: Relay, sources: Iterable[int]) -> set[int]:
+    """Return some brokers, and all to which links lead from them."""
     fed: set[int] = set()
-    waiting = [standby for link in relay.topology.links for _, standbys in link.alternatives for standby in standbys]
-    waiting += [need.broker for need in relay.published if relay.topology.brokers[need.broker].external]
+    waiting = [*sources]
     while waiting:
         broker = waiting.pop()
         if broker not in fed:
             fed.add(broker)
             waiting += [relay.arcs[number].head for number in relay.outs[broker]]
     return fed
+
+
+class _TakeoverUsage:
+    """Finds the filters that publishers need at their ``takeover`` targets. It searches only when it is asked."""
+
+    def __init__(self, outcomes: Outcomes) -> None:
+        self._relay, self._timeout = outcomes.relay, outcomes.timeout
+        self._unused: dict[int, set[int]] = {}
+
+    def may_use(self, number: int, position: int) -> bool:
+        """Return whether the filter of an arc may match a message after a takeover. Raises `TooLarge`."""
+        arc = self._relay.arcs[number]
+        if not self._relay.topology.takeover or arc.tail not in self._fed:
+            return False
+        if self._usage is None:
+            return True
+        if number not in self._unused:
+            self._unused[number] = set(self._usage.unused(number))
+        if position not in self._unused[number]:
+            return True
+        return arc.max_hops is not None and self._usage.matches_any(arc.tail, arc.entries[position].pattern)
+
+    @cached_property
+    def _moved(self) -> tuple[Need, ...]:
+        """Return each publication at each failover target of its broker."""
+        relay, moved = self._relay, []
+        for need in relay.published:
+            for target in failover_targets_of(relay, need.broker, "publishers"):
+                moved.append(relay.as_called(need, target)._replace(broker=target))
+        return tuple(moved)
+
+    @cached_property
+    def _fed(self) -> set[int]:
+        return _reachable(self._relay, (need.broker for need in self._moved))
+
+    @cached_property
+    def _usage(self) -> FilterUsage | None:
+        """Return the use of filters by the moved publications, or None if the search cannot follow them all."""
+        outcomes = Outcomes(replace(self._relay, published=self._moved), "graph", timeout=self._timeout)
+        if len(outcomes.origins) < len(outcomes.relay.published_at):
+            return None  # A target is external.
+        outcomes.find_faults()
+        return FilterUsage(outcomes) if outcomes.whole else None
 
 
 #: For each syntax, the wildcards of the other protocols.

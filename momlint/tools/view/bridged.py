@@ -13,11 +13,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from functools import cache, reduce
+from functools import cache, cached_property, reduce
 from itertools import islice
 from operator import or_
 from typing import TYPE_CHECKING
 
+from momlint.analysers.bridged.fault_tolerance.indirect import IndirectDeliveries
 from momlint.analysers.bridged.fault_tolerance.resilience import interrupted_deliveries
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import relay_of
@@ -160,7 +161,7 @@ class _Copies:
         """Add the flows and the pairs of normal operation. Return False if the search is too large for the pairs."""
         outcomes, relay = self.outcomes, self.outcomes.relay
         rank = outcomes.rank
-        # To list the subscriptions that a failure interrupts, `taken` needs the outcomes of every origin.
+        # The list of the subscriptions that a failure interrupts needs the outcomes of every origin.
         needs_all = outcomes.size <= REDUCE_FROM or (relay.wanted and has_failures)
         footprints: list[Footprint] = []
         try:
@@ -334,7 +335,11 @@ class _Copies:
             self._worst_delivery(after_failure, known=parts, usual=analysed, pair=pair, topic=topic, scenario=scenario)
             for pair, (analysed, topic) in zip(self.picture.pairs, self.analysed, strict=False)
         ]
-        return interrupted_deliveries(self.outcomes, after_failure, scenario), deliveries
+        return interrupted_deliveries(self.outcomes, after_failure, scenario, self._indirect), deliveries
+
+    @cached_property
+    def _indirect(self) -> IndirectDeliveries:
+        return IndirectDeliveries(self.outcomes)
 
     def _worst_delivery(
         self,

@@ -112,8 +112,9 @@ def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
         left = min(left, link["demand_hops"])
         if at == sender or not left:
             return False
-        if any(need["at"] == at and matches(syntax, need["filter"], called) for need in topology["subscriptions"]):
-            return True
+        for need in topology["subscriptions"]:
+            if need["at"] == at and matches(syntax, brokers[at].get("prefix", "") + need["filter"], called):
+                return True
         for index, tail, head, entries, *_ in arcs:
             onward = topology["links"][index]
             name = passed(syntax, entries, called, onward.get("syntax")) if tail == at else None

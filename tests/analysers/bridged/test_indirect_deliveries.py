@@ -10,6 +10,7 @@ from itertools import combinations
 import pytest
 
 import momlint
+from momlint.analysers.bridged.deliveries.undelivered import missing
 from momlint.analysers.bridged.fault_tolerance import resilience
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -24,7 +25,8 @@ KINDS = {
     "part": ("line/+", {"filter": "#"}, {"filter": "line/speed"}),
 }
 #: One topic of each kind that the filters of `random_design` tell apart.
-TOPICS = [first + rest for first in "ab" for rest in ("", "/x", "/y", "/x/y")]
+TOPICS = [first + rest for first in ("a", "b", "c", "s", "s/a", "x") for rest in ("", "/x", "/y", "/x/y")]
+PUBLISHED = ["a/#", "a/#", "a/x", "b/#", "+/#", "+/x"]
 
 
 @pytest.fixture(params=["unreduced", "reduced"], autouse=True)
@@ -86,6 +88,42 @@ def test_a_failover_target_must_rename_alike(prefix, expected):
     assert errors(design) == expected
 
 
+@pytest.mark.parametrize(("own", "other"), [("", "amq/"), ("amq/", ""), ("amq/", "other/topic/")])
+@pytest.mark.parametrize(("forwarded", "expected"), [("line/+", []), ("line/speed", [("MOM502", "plant")])])
+def test_a_failover_target_may_have_another_prefix(own, other, forwarded, expected):
+    design = plant("site/#", [], tolerate={"brokers": 1}, takeover={"plant": "spare"})
+    for broker, prefix, topics in (("plant", own, "line/+"), ("spare", other, forwarded)):
+        design["brokers"][broker] = {"prefix": prefix} if prefix else {}
+        entry = {"filter": prefix + topics, "add": "site/"} | ({"strip": prefix} if prefix else {})
+        design["links"].append({"from": broker, "to": "cloud", "topics": [entry]})
+    assert errors(design) == expected
+
+
+def test_a_filter_counts_as_used_if_publishers_need_it_after_a_takeover():
+    design = plant("site/#", [RENAMING], tolerate={"brokers": 1}, takeover={"plant": "spare"})
+    design["brokers"] |= {"spare": {}, "hub": {}}
+    design["links"].append({"from": "spare", "to": "hub", "topics": [RENAMING, {"filter": "lien/#"}]})
+    design["links"].append({"from": "hub", "to": "cloud", "topics": [{"filter": "site/#"}]})
+
+    def unused_filters():
+        findings = momlint.check_text(json.dumps(design, indent=1)).findings
+        return [finding.data["filter"] for finding in findings if finding.code == "MOM805"]
+
+    assert unused_filters() == ["lien/#"]
+    design["failures"]["takeover"] = {"plant": {"subscribers": "spare"}}
+    assert unused_filters() == ["line/#", "lien/#", "site/#"]
+
+
+@pytest.mark.parametrize("filters", [("#", "line/alarm"), ("line/alarm", "#")])
+def test_a_wider_publication_does_not_hide_a_covered_one(filters):
+    design = plant("+/alarm", [{"filter": "yard/#"}])
+    design["publications"] = [{"at": "plant", "filter": pattern} for pattern in filters]
+    design["subscriptions"].append({"at": "plant", "filter": "#"})
+    assert errors(design) == [("MOM803",)]
+    design["links"][0]["topics"].append({"filter": "line/#"})
+    assert errors(design) == []
+
+
 @pytest.mark.slow
 def test_many_sites_with_their_own_prefixes_are_decided():
     sites = [f"s{number}" for number in range(resilience.MAX_FAILURES // 2 + 1)]
@@ -105,26 +143,30 @@ def test_many_sites_with_their_own_prefixes_are_decided():
 def random_design(draw):
     """Return a design whose links lead to later brokers, so that no message loops."""
     names = [f"n{number}" for number in range(draw.randint(3, 5))]
+    has_prefixes = draw.random() < 0.4
+    prefixes = {name: draw.choice(["", "p/", "q/r/"]) if has_prefixes else "" for name in names}
     links = []
     for number in range(draw.randint(3, 9)):
         tail, head = sorted(draw.sample(names, 2))
-        entry = {"filter": draw.choice(["#", "#", "#", "a/#", "a/x", "s/#"])} | draw.choice([{}, {"add": "s/"}])
+        forwarded, added = draw.choice(["#", "#", "#", "a/#", "a/x", "s/#"]), draw.choice(["", "s/"])
+        entry = {"filter": prefixes[tail] + forwarded, "strip": prefixes[tail], "add": prefixes[head] + added}
+        entry = {key: value for key, value in entry.items() if value}
         links.append({"id": f"l{number}", "from": tail, "to": head, "topics": [entry]})
-        standbys = [name for name in names if name > tail and name != head]
+        standbys = [name for name in names if name > tail and name != head and prefixes[name] == prefixes[head]]
         if standbys and draw.random() < 0.3:
             links[-1]["alternatives"] = {head: [draw.choice(standbys)]}
-    publications = {(draw.choice(names[:2]), draw.choice(["a/#", "a/#", "a/x", "b/#"])) for _ in range(3)}
+    publications = {(draw.choice(names[:2]), draw.choice(PUBLISHED)) for _ in range(3)}
     subscriptions = {(draw.choice(names[2:]), draw.choice(["s/#", "s/a/+", "+/x", "a/+", "#"])) for _ in range(2)}
     return {
         "momlint": 1,
-        "brokers": {name: {} for name in names},
+        "brokers": {name: {"prefix": prefix} if prefix else {} for name, prefix in prefixes.items()},
         "routing": {"protocol": "relay", "syntax": "mqtt"},
         "links": links,
         "publications": [{"at": broker, "filter": pattern} for broker, pattern in sorted(publications)],
         "subscriptions": [{"at": broker, "filter": pattern} for broker, pattern in sorted(subscriptions)],
         "failures": {
             "tolerate": [{"links": 2}, {"brokers": 1}],
-            "takeover": dict([draw.sample(names, 2)]) if draw.random() < 0.3 else {},
+            "takeover": dict([draw.sample(names, 2)]) if has_prefixes or draw.random() < 0.3 else {},
         },
     }
 
@@ -139,27 +181,37 @@ def arrivals(design, failed):
             links.append(link | {"to": working[0]})
     text, takeover = json.dumps(design | {"links": links}), design["failures"]["takeover"]
     servers = {name: takeover.get(name) if name in failed else name for name in design["brokers"]}
+    prefixes = {name: broker.get("prefix", "") for name, broker in design["brokers"].items()}
     results = {}
     for publication in design["publications"]:
         source = servers[publication["at"]]
         for topic in TOPICS:
             if source is None or not matches("mqtt", publication["filter"], topic):
                 continue
-            spots = [(source, topic), *published(text, source, topic).arrivals]
+            sent = prefixes[source] + topic
+            spots = [(source, sent), *published(text, source, sent).arrivals]
             for subscription in design["subscriptions"]:
                 if dest := servers[subscription["at"]]:
                     key = publication["at"], publication["filter"], topic, subscription["at"], subscription["filter"]
-                    results[key] = any(at == dest and matches("mqtt", key[-1], name) for at, name in spots)
+                    wanted = prefixes[dest] + subscription["filter"]
+                    results[key] = any(at == dest and matches("mqtt", wanted, name) for at, name in spots)
     return results
 
 
-def owed_messages(design):
-    """Return the messages that arrive normally, except between ends that already miss a covered publication."""
-    normal, broken = arrivals(design, ()), set()
+def broken_routes(normal):
+    """Return the source, broker and filter of each subscription that misses a covered publication."""
+    broken = set()
     for (source, publication, _, dest, subscription), arrives in normal.items():
         topics = [topic for topic in TOPICS if matches("mqtt", publication, topic)]
         if not arrives and all(matches("mqtt", subscription, topic) for topic in topics):
             broken.add((source, dest, subscription))
+    return broken
+
+
+def owed_messages(design):
+    """Return the messages that arrive normally, except between ends that already miss a covered publication."""
+    normal = arrivals(design, ())
+    broken = broken_routes(normal)
     return [key for key, arrives in normal.items() if arrives and (key[0], *key[3:]) not in broken]
 
 
@@ -171,6 +223,25 @@ def harmful(design, failures):
         if not all(after.get(message, True) for message in owed):
             found.add(failed)
     return found
+
+
+@pytest.mark.slow
+def test_normal_operation_agrees_with_brute_force(monkeypatch):
+    monkeypatch.setattr("momlint.analysers.bridged.deliveries.undelivered.UNREDUCED_UP_TO", 0)
+    for seed in range(examples(1000)):
+        monkeypatch.setattr("momlint.analysers.bridged.matching.automata.FEW_FLOATING", seed % 2 * 8)
+        design = random_design(random.Random(seed))
+        outcomes = Outcomes(relay_of(topology_of(json.dumps(design, indent=1))), "graph")
+        outcomes.find_faults()
+        names, reported = outcomes.relay.names, set()
+        for message in missing(outcomes):
+            if message.is_known:
+                reported.add((names[message.source], names[message.need.broker], message.need.name))
+        normal, losing = arrivals(design, ()), set()
+        for (source, _, topic, dest, subscription), arrives in normal.items():
+            if not arrives and matches("mqtt", subscription, topic):
+                losing.add((source, dest, subscription))
+        assert broken_routes(normal) <= reported <= losing, seed
 
 
 @pytest.mark.slow

@@ -21,7 +21,8 @@ from momlint.analysers.bridged.propagation.class_index import ClassIndex
 from momlint.analysers.bridged.propagation.coverage import PublicationCoverage, members_of
 from momlint.analysers.bridged.propagation.last_hop import LastHop
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
-from momlint.analysers.bridged.search.classes import Classes, Rewritten
+from momlint.analysers.bridged.propagation.owed_topics import OwedTopics
+from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.base.errors import ReplayError
@@ -72,11 +73,13 @@ def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
         order = [(message.source, message.topic) for messages in lacking for message in messages]
     else:
         needs, analysed = _unproved(outcomes)
-        lacking, index = [], ClassIndex(analysed)
+        lacking, index, owed = [], ClassIndex(analysed), OwedTopics(outcomes)
         for need in needs:
-            if not need.required and (absent := _from_classes(outcomes, need, index.candidates(need))):
+            if not need.required and (absent := _from_classes(outcomes, owed, need, index.candidates(need))):
                 lacking.append(absent)
         order = [(analysed_class.topic_class.origin, analysed_class.topic_class.example) for analysed_class in analysed]
+        # A message may have another topic than the example of its class.
+        order += [(message.source, message.topic) for messages in lacking for message in messages]
     if lacking and outcomes.stopped_at_loops:
         raise TooLarge
     if lacking and outcomes.reduction is not None and outcomes.size <= UNREDUCED_UP_TO:
@@ -187,9 +190,11 @@ def _scope(relay: Relay) -> FilterIndex:
     return scope
 
 
-def _from_classes(outcomes: Outcomes, need: Need, analysed: Sequence[AnalysedClass]) -> list[UndeliveredMessage]:
+def _from_classes(
+    outcomes: Outcomes, owed: OwedTopics, need: Need, analysed: Sequence[AnalysedClass]
+) -> list[UndeliveredMessage]:
     """Return the messages that miss a subscription, from the results for each topic class."""
-    relay, is_known = outcomes.relay, not outcomes.relay.publishes_anything
+    is_known = not outcomes.relay.publishes_anything
     served = _is_published_locally(outcomes, need)
     absent = []
     for analysed_class in analysed:
@@ -200,8 +205,8 @@ def _from_classes(outcomes: Outcomes, need: Need, analysed: Sequence[AnalysedCla
             if not is_known:
                 return []
             served = True
-        elif outcomes.classes.share(analysed_class.topic_class, Rewritten(), relay.as_called(need, origin).pattern):
-            absent.append(UndeliveredMessage(origin, analysed_class.topic_class.example, need, None, is_known))
+        if (topic := owed.missed(analysed_class, need)) is not None:
+            absent.append(UndeliveredMessage(origin, topic, need, None, is_known))
     return absent if absent or served else [UndeliveredMessage(-1, (), need, None, is_known=False)]
 
 

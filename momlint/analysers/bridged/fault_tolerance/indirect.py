@@ -10,19 +10,21 @@ A set of origins is an integer with one bit per broker. Subscriptions are number
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterator, Sequence
-from functools import cache, cached_property, reduce
+from collections.abc import Container, Hashable, Iterator, Sequence
+from functools import cached_property, reduce
 from operator import or_
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
-from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, TooLarge, whole
+from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, exactly, whole
 from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.prefixes import overlap
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.class_index import ClassIndex
 from momlint.analysers.bridged.propagation.coverage import Deliveries
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.propagation.owed_topics import OwedTopics
 from momlint.analysers.bridged.search.arrivals import Arrivals, bit_set, members_of
 from momlint.analysers.bridged.search.classes import Classes, TopicClass
 from momlint.analysers.bridged.search.scope import FilterIndex
@@ -68,10 +70,7 @@ class IndirectDeliveries:
         if not self.pairs:
             return
         search = _Search(after, self.pairs)
-        for topics, deliveries in self._normal:
-            servers = _servers(scenario, reduce(or_, deliveries.values()))
-            if not servers:
-                continue
+        for topics, deliveries, servers in self._after_failover(scenario):
             staying = bit_set(origin for origin, server in servers.items() if origin == server)
             moved = bit_set(servers) & ~staying
             for followed in search.follow(topics, sorted(set(servers.values())), deliveries):
@@ -85,42 +84,48 @@ class IndirectDeliveries:
                             diversion = followed.diversion(server, number)
                             yield StoppedMessage(number, origin, server, followed.topic_class.example, diversion)
 
+    def _after_failover(self, scenario: Scenario) -> Iterator[tuple[Constrained, Deliveries, dict[int, int]]]:
+        """Yield the sets of `_normal` with the broker that now serves each origin, once for each broker prefix."""
+        relay = self._relay
+        for publication, topics, deliveries in self._normal:
+            by_name: dict[Pattern | None, dict[int, int]] = defaultdict(dict)
+            for origin in members_of(reduce(or_, deliveries.values())):
+                server = scenario.moved.publishers.get(origin, origin)
+                if server is not None:
+                    moved = publication if server == origin else relay.as_called(publication, server)
+                    by_name[moved.pattern][origin] = server
+            for servers in by_name.values():
+                yield _published_at(relay, publication, topics, min(servers.values())), deliveries, servers
+
     @cached_property
-    def _normal(self) -> list[tuple[Constrained, Deliveries]]:
-        """Return sets of published topics, each with the `pairs` that are certain to deliver all of it."""
+    def _normal(self) -> list[tuple[Need, Constrained, Deliveries]]:
+        """Return publications with a set of their topics, and the `pairs` that are certain to deliver all of it."""
         search, normal = _Search(self._relay, self.pairs), []
-        for pattern, origins in self._publications():
-            for followed in search.follow_to_all(Constrained((whole(pattern),), ()), origins):
+        for publication, origins in self._publications():
+            assert publication.pattern is not None
+            for followed in search.follow_to_all(Constrained((whole(publication.pattern),), ()), origins):
                 deliveries: Deliveries = {}
                 for number, arriving in followed.certain.items():
                     if indirect := arriving & self.pairs[number]:
                         deliveries[number] = indirect
                 if deliveries:
-                    normal.append((followed.topic_class.topics.rest(), deliveries))
+                    normal.append((publication, followed.topic_class.topics.rest(), deliveries))
         return normal
 
-    def _publications(self) -> Iterator[tuple[Pattern, list[int]]]:
-        """Yield each filter that the origins of `pairs` publish, with origins that can share a search."""
+    def _publications(self) -> Iterator[tuple[Need, list[int]]]:
+        """Yield the publications of the origins of `pairs`, each with the origins that can share its search."""
         origins = reduce(or_, self.pairs.values())
-        publishers: dict[Pattern, set[int]] = defaultdict(set)
+        alike: dict[Hashable, list[Need]] = defaultdict(list)
         for need in self._relay.published:
             if need.pattern is not None and origins >> need.broker & 1:
-                publishers[need.pattern].add(need.broker)
-        for pattern, brokers in publishers.items():
-            if self._shares_classes:
-                yield pattern, sorted(brokers)
-            else:
-                yield from ((pattern, [broker]) for broker in sorted(brokers))
+                alike[need.pattern, need.elsewhere, None if self._shares_classes else need.broker].append(need)
+        for needs in alike.values():
+            yield needs[0], sorted({need.broker for need in needs})
 
 
 def _indirect_pairs(outcomes: Outcomes) -> Deliveries:
     """Return the indirect deliveries of an unreduced search."""
-    relay, index = outcomes.relay, ClassIndex(outcomes.analysed)
-
-    @cache
-    def covers(pattern: Pattern | None, publication: tuple[Constraint, ...]) -> bool:
-        return pattern is None or outcomes.classes.sets.example(Constrained(publication, (whole(pattern),))) is None
-
+    relay, index, owed = outcomes.relay, ClassIndex(outcomes.analysed), OwedTopics(outcomes)
     pairs: Deliveries = {}
     for number, need in enumerate(relay.wanted):
         if not need.is_listed:
@@ -129,28 +134,34 @@ def _indirect_pairs(outcomes: Outcomes) -> Deliveries:
         for analysed in index.candidates(need):
             origin = analysed.topic_class.origin
             # The first constraint of a class is its publication.
-            is_covered = covers(relay.as_called(need, origin).pattern, analysed.topic_class.topics.inside[:1])
-            arrives = outcomes.arrives(analysed, need)
-            if arrives and not is_covered:
+            publication = analysed.topic_class.topics.inside[:1]
+            if outcomes.arrives(analysed, need) and not owed.covers(need, origin, publication):
                 indirect |= 1 << origin
-            elif is_covered and not arrives:
+            if owed.missed(analysed, need, only_covered=True) is not None:
                 broken |= 1 << origin
         if origins := indirect & ~broken & ~(1 << need.broker):
             pairs[number] = origins
     return pairs
 
 
-def _servers(scenario: Scenario, origins: int) -> dict[int, int]:
-    """Return the broker that serves the publishers of each origin, if any does. Raises `TooLarge`."""
-    prefixes, servers = scenario.normal.prefixes, {}
-    for origin in members_of(origins):
-        server = scenario.moved.publishers.get(origin, origin)
-        if server is None:
-            continue
-        if prefixes[server] != prefixes[origin]:
-            raise TooLarge  # The topics of normal operation have other names at this broker.
-        servers[origin] = server
-    return servers
+def _published_at(relay: Relay, publication: Need, topics: Constrained, server: int) -> Constrained:
+    """Return some topics of a publication under the names that they have if its clients use the broker `server`."""
+    pattern = relay.as_called(publication, server).pattern
+    if pattern is None or pattern is publication.pattern:
+        return topics
+    old, new = relay.prefixes[publication.broker], relay.prefixes[server]
+
+    def with_new_prefix(constraint: Constraint) -> Constraint:
+        places = constraint.places if overlap(constraint.strip, old) else frozenset()
+        for token in old[len(constraint.strip) :]:
+            places = constraint.pattern.step(places, token, relay.language.separator)
+        return Constraint(constraint.pattern, (*new, *constraint.strip[len(old) :]), places)
+
+    # No client can publish the prefix alone.
+    empty_topics = whole(exactly(new)), whole(exactly((*new, "")))
+    return Constrained(
+        (whole(pattern), *map(with_new_prefix, topics.inside)), (*empty_topics, *map(with_new_prefix, topics.outside))
+    )
 
 
 class _FollowedClass(NamedTuple):

@@ -35,6 +35,7 @@ from momlint.analysers.bridged.model.scenarios import (
 from momlint.analysers.bridged.propagation.class_index import ClassIndex
 from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage, bit_set, members_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.propagation.owed_topics import OwedTopics
 from momlint.analysers.bridged.search.classes import Classes, Rewritten
 from momlint.analysers.unprotected import with_uplink_advice
 from momlint.base.phrasing import phrase
@@ -56,17 +57,21 @@ Served = dict[tuple[int, int], bool]
 def served(outcomes: Outcomes) -> Served:
     """Return, for each publishing broker and matching remote subscription, whether all messages arrive."""
     complete: Served = {}
-    index = ClassIndex(outcomes.analysed)
+    index, owed = ClassIndex(outcomes.analysed), OwedTopics(outcomes)
     for number, need in enumerate(outcomes.relay.wanted):
         for analysed in index.candidates(need):
             called = outcomes.relay.as_called(need, analysed.topic_class.origin)
             if analysed.topic_class.origin == need.broker:
                 continue
             share = outcomes.classes.share(analysed.topic_class, _SAME, called.pattern)
-            # Only a merged class can arrive unchanged and match in part.
-            if share or (share is None and analysed.arrives_unchanged(outcomes.relay, need)):
-                key = analysed.topic_class.origin, number
-                complete[key] = complete.get(key, True) and outcomes.arrives(analysed, need)
+            if share is False:
+                continue
+            key = analysed.topic_class.origin, number
+            if owed.missed(analysed, need) is not None:
+                complete[key] = False
+            elif share or analysed.arrives_unchanged(outcomes.relay, need):
+                # Only a merged class can arrive unchanged and match in part.
+                complete.setdefault(key, True)
     return complete
 
 
@@ -111,12 +116,15 @@ def cuts(outcomes: Outcomes, spread: ScreeningSpread | None = None) -> Iterator[
             outcomes.cross_check.graph_alone(Property.FAULT_TOLERANCE)
 
 
-def interrupted_deliveries(outcomes: Outcomes, left: Outcomes, scenario: Scenario) -> list[tuple[int, int]]:
+def interrupted_deliveries(
+    outcomes: Outcomes, left: Outcomes, scenario: Scenario, indirect: IndirectDeliveries | None = None
+) -> list[tuple[int, int]]:
     """Return the deliveries that a failure interrupts, as keys of `served`.
 
-    `left` holds the outcomes after the failure. Raises `TooLarge` if they are incomplete.
+    `left` holds the outcomes after the failure. Raises `TooLarge` if they are incomplete. Several failures can share
+    `indirect`.
     """
-    indirect = IndirectDeliveries(outcomes)
+    indirect = indirect or IndirectDeliveries(outcomes)
     lost = _interrupted(scenario, delivered(outcomes, indirect), delivered(left), indirect)
     return sorted((source, number) for number, sources in lost.items() for source in members_of(sources))
 

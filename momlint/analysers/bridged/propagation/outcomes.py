@@ -267,10 +267,16 @@ class Outcomes:
 
         `momlint.analysers.bridged.deliveries.diverted` finds the messages that a fork or deduplication stops.
         """
-        outcome = analysed.class_outcome
-        topics = outcome.topics_at.get(need.broker, [])
-        if outcome.cut_off:
-            topics = [*topics, *(topic for broker, topic in outcome.cut_off if broker == need.broker)]
-        if need.broker == analysed.topic_class.origin:
-            topics = [*topics, Rewritten()]
+        topics = self.names_at(analysed, need.broker)
         return any(self.classes.meets(analysed.topic_class, topic, need) for topic in topics)
+
+    @staticmethod
+    def names_at(analysed: AnalysedClass, broker: int) -> Sequence[Rewritten]:
+        """Return the rewrites with which a class is published at a broker or reaches it."""
+        outcome = analysed.class_outcome
+        topics = outcome.topics_at.get(broker, [])
+        if outcome.cut_off:
+            topics = [*topics, *(topic for receiver, topic in outcome.cut_off if receiver == broker)]
+        if broker == analysed.topic_class.origin:
+            topics = [*topics, Rewritten()]
+        return topics

@@ -200,7 +200,7 @@ class Classes:
         need = next((need for need in self.subscriptions(found, broker, topic) if self.meets(found, topic, need)), None)
         if need is None or need.pattern is None or self.sets.matches(whole(need.pattern), found.called(topic)):
             return None if need is None else found.example
-        return self.sets.example(found.topics.part(self._carried(need.pattern, topic, found)))
+        return self.sets.example(found.topics.part(self.carried(need.pattern, topic, found)))
 
     def meets(self, found: TopicClass, topic: Rewritten, need: Need) -> bool:
         """Return whether a topic class matches a subscription after remapping. With `merges`, a part is enough."""
@@ -214,7 +214,7 @@ class Classes:
         if topic.is_fixed:
             return self.sets.matches(whole(pattern), topic.add)
         decided = _by_prefix(found.prefix(topic), pattern)
-        return self._decided(found, self._carried(pattern, topic, found)) if decided is None else decided
+        return self._decided(found, self.carried(pattern, topic, found)) if decided is None else decided
 
     def narrow(self, found: TopicClass, topic: Rewritten, pattern: Pattern) -> bool:
         """Return whether a filter matches the class that `split` has just yielded, after a rewrite.
@@ -397,9 +397,7 @@ class Classes:
             return self.sets.matches(whole(pattern), topic.add)
         decided = _by_prefix(topic_class.prefix(topic), pattern)
         return (
-            self._match_or_split(topic_class, self._carried(pattern, topic, topic_class))
-            if decided is None
-            else decided
+            self._match_or_split(topic_class, self.carried(pattern, topic, topic_class)) if decided is None else decided
         )
 
     def _rewrite(self, topic_class: TopicClass, entry: ArcFilter, topic: Rewritten) -> Rewritten:
@@ -442,7 +440,7 @@ class Classes:
         pattern = begins(prefix)
         return self._match_or_split(topic_class, Constraint(pattern, topic_class.example[:cut], pattern.start()))
 
-    def _carried(self, pattern: Pattern, topic: Rewritten, topic_class: TopicClass) -> Constraint:
+    def carried(self, pattern: Pattern, topic: Rewritten, topic_class: TopicClass) -> Constraint:
         """Translate a filter on the rewritten topic into a constraint on the published topic.
 
         All topics of the class begin with the tokens that the rewrite removed.
