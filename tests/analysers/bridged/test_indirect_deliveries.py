@@ -27,6 +27,7 @@ KINDS = {
 #: One topic of each kind that the filters of `random_design` tell apart.
 TOPICS = [first + rest for first in ("a", "b", "c", "s", "s/a", "x") for rest in ("", "/x", "/y", "/x/y")]
 PUBLISHED = ["a/#", "a/#", "a/x", "b/#", "+/#", "+/x"]
+SUBSCRIBED = ["s/#", "s/a/+", "+/x", "a/+", "#"]
 
 
 @pytest.fixture(params=["unreduced", "reduced"], autouse=True)
@@ -99,6 +100,29 @@ def test_a_failover_target_may_have_another_prefix(own, other, forwarded, expect
     assert errors(design) == expected
 
 
+@pytest.mark.parametrize(("forwarded", "expected"), [("line/#", []), ("line/speed", [("MOM502", "plant")])])
+def test_a_takeover_is_not_blamed_for_the_messages_that_its_target_always_loses(forwarded, expected):
+    design = plant("#", [{"filter": "line/#"}], tolerate={"brokers": 1}, takeover={"plant": "spare"})
+    design["brokers"]["spare"] = {}
+    design["publications"].append({"at": "spare", "filter": "yard/#"})
+    design["links"].append({"from": "spare", "to": "cloud", "topics": [{"filter": forwarded}]})
+    assert sorted(errors(design)) == [*expected, ("MOM803",)]
+
+
+@pytest.mark.parametrize(
+    ("failures", "error"),
+    [({"tolerate": {"brokers": 1}}, ("MOM502", "plant")), ({"colours": {"down": ["plant"]}}, ("MOM803",))],
+)
+def test_a_split_takeover_must_keep_every_local_message(failures, error):
+    design = plant("line/+", [], takeover={"plant": {"publishers": "spare", "subscribers": "cloud"}}, **failures)
+    design["brokers"]["spare"] = {}
+    design["subscriptions"][0]["at"] = "plant"
+    design["links"] = [{"from": "spare", "to": "cloud", "topics": ["line/speed"]}]
+    assert errors(design) == [error]
+    design["links"][0]["topics"] = ["line/+"]
+    assert errors(design) == []
+
+
 def test_a_filter_counts_as_used_if_publishers_need_it_after_a_takeover():
     design = plant("site/#", [RENAMING], tolerate={"brokers": 1}, takeover={"plant": "spare"})
     design["brokers"] |= {"spare": {}, "hub": {}}
@@ -156,7 +180,9 @@ def random_design(draw):
         if standbys and draw.random() < 0.3:
             links[-1]["alternatives"] = {head: [draw.choice(standbys)]}
     publications = {(draw.choice(names[:2]), draw.choice(PUBLISHED)) for _ in range(3)}
-    subscriptions = {(draw.choice(names[2:]), draw.choice(["s/#", "s/a/+", "+/x", "a/+", "#"])) for _ in range(2)}
+    subscriptions = {(draw.choice(brokers), draw.choice(SUBSCRIBED)) for brokers in (names[2:], names[2:], names)}
+    home, *others = draw.sample(names, 3)
+    takeover = {home: {"publishers": draw.choice(others), "subscribers": draw.choice(others)}}
     return {
         "momlint": 1,
         "brokers": {name: {"prefix": prefix} if prefix else {} for name, prefix in prefixes.items()},
@@ -166,7 +192,7 @@ def random_design(draw):
         "subscriptions": [{"at": broker, "filter": pattern} for broker, pattern in sorted(subscriptions)],
         "failures": {
             "tolerate": [{"links": 2}, {"brokers": 1}],
-            "takeover": dict([draw.sample(names, 2)]) if has_prefixes or draw.random() < 0.3 else {},
+            "takeover": takeover if has_prefixes or draw.random() < 0.3 else {},
         },
     }
 
@@ -180,18 +206,21 @@ def arrivals(design, failed):
         if working and link["id"] not in failed and link["from"] not in failed:
             links.append(link | {"to": working[0]})
     text, takeover = json.dumps(design | {"links": links}), design["failures"]["takeover"]
-    servers = {name: takeover.get(name) if name in failed else name for name in design["brokers"]}
+
+    def server(broker, role):
+        return takeover.get(broker, {}).get(role) if broker in failed else broker
+
     prefixes = {name: broker.get("prefix", "") for name, broker in design["brokers"].items()}
     results = {}
     for publication in design["publications"]:
-        source = servers[publication["at"]]
+        source = server(publication["at"], "publishers")
         for topic in TOPICS:
             if source is None or not matches("mqtt", publication["filter"], topic):
                 continue
             sent = prefixes[source] + topic
             spots = [(source, sent), *published(text, source, sent).arrivals]
             for subscription in design["subscriptions"]:
-                if dest := servers[subscription["at"]]:
+                if dest := server(subscription["at"], "subscribers"):
                     key = publication["at"], publication["filter"], topic, subscription["at"], subscription["filter"]
                     wanted = prefixes[dest] + subscription["filter"]
                     results[key] = any(at == dest and matches("mqtt", wanted, name) for at, name in spots)

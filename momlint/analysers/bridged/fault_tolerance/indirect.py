@@ -3,6 +3,7 @@
 A delivery is a pair of a publishing broker (an origin) and a subscription. It is indirect if the subscription receives
 topics of a publication that its filter does not cover: a link renames them, or the filter matches only some of them.
 The two filters then do not say which messages must survive a failure. Those that arrive in normal operation must.
+A delivery within one broker gets the same check if a takeover may separate its publishers from its subscribers.
 
 A set of origins is an integer with one bit per broker. Subscriptions are numbered as in `Relay.wanted`.
 """
@@ -17,10 +18,18 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
-from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, exactly, whole
+from momlint.analysers.bridged.matching.patterns import (
+    Constrained,
+    Constraint,
+    Pattern,
+    Tokens,
+    TopicSets,
+    exactly,
+    whole,
+)
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.prefixes import overlap
-from momlint.analysers.bridged.model.scenarios import Scenario
+from momlint.analysers.bridged.model.scenarios import Scenario, split_nodes
 from momlint.analysers.bridged.propagation.class_index import ClassIndex
 from momlint.analysers.bridged.propagation.coverage import Deliveries
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -50,17 +59,13 @@ class IndirectDeliveries:
     A pair is left out if it misses a message of a covered publication, because MOM803 reports that.
     """
 
-    def __init__(self, outcomes: Outcomes) -> None:
-        self._relay = relay = outcomes.relay
-        self._shares_classes = False
-        self.pairs: Deliveries = {}
-        if relay.publishes_anything or not outcomes.whole or not any(need.is_listed for need in relay.wanted):
-            return
-        if outcomes.coverage is None:
-            self.pairs = _indirect_pairs(outcomes.unreduced)
-        else:
-            self.pairs = outcomes.coverage.indirect()
-            self._shares_classes = True
+    def __init__(self, outcomes: Outcomes, pairs: Deliveries | None = None) -> None:
+        self._outcomes, self._relay = outcomes, outcomes.relay
+        self.pairs = _indirect_pairs(outcomes) if pairs is None else pairs
+
+    def with_pairs(self, pairs: Deliveries) -> IndirectDeliveries:
+        """Return the same check for other deliveries of normal operation, which may be direct."""
+        return IndirectDeliveries(self._outcomes, pairs)
 
     def stopped(self, scenario: Scenario, after: Relay) -> Iterator[StoppedMessage]:
         """Yield the messages that a failure stops, unless an end has failed without failover. Raises `TooLarge`.
@@ -115,16 +120,42 @@ class IndirectDeliveries:
     def _publications(self) -> Iterator[tuple[Need, list[int]]]:
         """Yield the publications of the origins of `pairs`, each with the origins that can share its search."""
         origins = reduce(or_, self.pairs.values())
+        shares_classes = self._outcomes.coverage is not None
         alike: dict[Hashable, list[Need]] = defaultdict(list)
         for need in self._relay.published:
             if need.pattern is not None and origins >> need.broker & 1:
-                alike[need.pattern, need.elsewhere, None if self._shares_classes else need.broker].append(need)
+                alike[need.pattern, need.elsewhere, None if shares_classes else need.broker].append(need)
         for needs in alike.values():
             yield needs[0], sorted({need.broker for need in needs})
 
 
+def separable(relay: Relay) -> Iterator[tuple[int, int]]:
+    """Yield the number and broker of each subscription that matches a publication at its own split broker."""
+    split, sets = split_nodes(relay), TopicSets(relay.language)
+    published = [(need.broker, need.pattern) for need in relay.published if need.broker in split]
+    for number, need in enumerate(relay.wanted):
+        if need.broker not in split or need.local or need.pattern is None:
+            continue
+        local = (pattern for broker, pattern in published if broker == need.broker and pattern is not None)
+        common = (Constrained((whole(pattern), whole(need.pattern)), ()) for pattern in local)
+        if any(sets.example(topics) is not None for topics in common):
+            yield number, need.broker
+
+
 def _indirect_pairs(outcomes: Outcomes) -> Deliveries:
-    """Return the indirect deliveries of an unreduced search."""
+    """Return the indirect deliveries of normal operation."""
+    relay = outcomes.relay
+    if relay.publishes_anything or not outcomes.whole or not any(need.is_listed for need in relay.wanted):
+        return {}
+    pairs = _unreduced_pairs(outcomes.unreduced) if outcomes.coverage is None else outcomes.coverage.indirect()
+    for number, broker in separable(relay):
+        if relay.wanted[number].is_listed:
+            pairs[number] = pairs.get(number, 0) | 1 << broker
+    return pairs
+
+
+def _unreduced_pairs(outcomes: Outcomes) -> Deliveries:
+    """Return the indirect deliveries between different brokers, from an unreduced search."""
     relay, index, owed = outcomes.relay, ClassIndex(outcomes.analysed), OwedTopics(outcomes)
     pairs: Deliveries = {}
     for number, need in enumerate(relay.wanted):

@@ -18,9 +18,9 @@ from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Gr
 from momlint.analysers.bridged.failure_search.suspects import Suspects, are_few
 from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches, loss_of, without_cut_off
 from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
-from momlint.analysers.bridged.fault_tolerance.indirect import IndirectDeliveries
+from momlint.analysers.bridged.fault_tolerance.indirect import IndirectDeliveries, separable
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
-from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
+from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, prefix_of
 from momlint.analysers.bridged.model.scenarios import (
@@ -29,7 +29,6 @@ from momlint.analysers.bridged.model.scenarios import (
     elements,
     may_fail,
     movable_brokers,
-    split_nodes,
     tolerance_of,
 )
 from momlint.analysers.bridged.propagation.class_index import ClassIndex
@@ -149,28 +148,16 @@ def delivered(outcomes: Outcomes, indirect: IndirectDeliveries | None = None) ->
     for message in diverted(outcomes):
         if message.is_owed:
             deliveries[message.number] = deliveries.get(message.number, 0) & ~(1 << message.source)
-    for number, broker in _separable(outcomes.relay):
+    for number, broker in separable(outcomes.relay):
         deliveries[number] = deliveries.get(number, 0) | 1 << broker
     return deliveries
-
-
-def _separable(relay: Relay) -> Iterator[tuple[int, int]]:
-    """Yield the number and broker of each subscription that matches a publication at its own split broker."""
-    split, sets = split_nodes(relay), TopicSets(relay.language)
-    published = [(need.broker, need.pattern) for need in relay.published if need.broker in split]
-    for number, need in enumerate(relay.wanted):
-        if need.broker not in split or need.local or need.pattern is None:
-            continue
-        local = (pattern for broker, pattern in published if broker == need.broker and pattern is not None)
-        common = (Constrained((whole(pattern), whole(need.pattern)), ()) for pattern in local)
-        if any(sets.example(topics) is not None for topics in common):
-            yield number, need.broker
 
 
 def _interrupted(scenario: Scenario, before: Deliveries, after: Deliveries, indirect: IndirectDeliveries) -> Deliveries:
     """Return the lost deliveries. The clients of a failed broker are exempt unless another broker takes them over."""
     lost: Deliveries = {}
-    down = bit_set(scenario.down)
+    uncertain: Deliveries = {}
+    down, to_confirm = bit_set(scenario.down), _origins_to_confirm(scenario)
     for number, sources in before.items():
         broker = scenario.relay.wanted[number].broker
         if broker not in scenario.down:
@@ -182,9 +169,30 @@ def _interrupted(scenario: Scenario, before: Deliveries, after: Deliveries, indi
             )
             direct = sources & ~indirect.pairs.get(number, 0)
             lost[number] = direct & ((~down & ~arriving) | bit_set(cut_off))
-    for message in indirect.stopped(scenario, scenario.relay):
-        lost[message.number] |= before[message.number] & 1 << message.origin
+            if lost[number] & to_confirm and scenario.normal.wanted[number].is_listed:
+                uncertain[number] = lost[number] & to_confirm
+                lost[number] &= ~to_confirm
+    for check in (indirect, indirect.with_pairs(uncertain)):
+        for message in check.stopped(scenario, scenario.relay):
+            lost[message.number] |= before[message.number] & 1 << message.origin
     return lost
+
+
+def _origins_to_confirm(scenario: Scenario) -> int:
+    """Return the origins whose lost deliveries count only if one of their messages is stopped.
+
+    A takeover changes what each broker publishes. A delivery may then be incomplete because of the messages of other
+    publishers, or of messages that never arrived. The messages of an external broker are not followed.
+    """
+    relay = scenario.normal
+    if relay.publishes_anything or not scenario.moved.has_takeover:
+        return 0
+    origins = 0
+    for origin in relay.published_at:
+        server = scenario.moved.publishers.get(origin, origin)
+        if server is not None and not relay.topology.brokers[server].external:
+            origins |= 1 << origin
+    return origins
 
 
 def _coverage(outcomes: Outcomes) -> PublicationCoverage | None:
@@ -227,7 +235,7 @@ class _Losses:
         self.delivered = {number: sources for number, sources in deliveries.items() if not wanted[number].required}
         self._outcomes = outcomes
         # The shortcuts assume that any remaining path delivers, and that a delivery joins two brokers.
-        coverage = None if outcomes.relay.has_choices or any(_separable(outcomes.relay)) else _coverage(outcomes)
+        coverage = None if outcomes.relay.has_choices or any(separable(outcomes.relay)) else _coverage(outcomes)
         self._coverage = coverage
         self._branches = None if coverage is None else TreeBranches(outcomes.relay, coverage, self.delivered)
 
