@@ -1,13 +1,51 @@
-"""Words the advice and the findings about ``failures.unprotected``, for the routed and the bridged analyser."""
+"""States the rule of ``failures.unprotected``, and words its findings, for the routed and the bridged analyser.
+
+The rule judges a route that a tolerated failure leaves without a path. The *core* is the protected brokers that relay.
+
+- An end is *unprotected* if the key lists both its home broker and the broker that serves it.
+- A publisher is *cut off* if no path leads from its server to a working broker of the core. A subscriber is cut off if
+  no path leads from such a broker to its server.
+- The route is exempt if an unprotected end is cut off. Otherwise it gets MOM510 if it has an unprotected end, and
+  MOM502 if it has none.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import Literal, NamedTuple
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, Witness
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
+
+
+class RouteEnd(NamedTuple):
+    """The publisher or the subscriber of a route, after a failure."""
+
+    home: int
+    #: The failover target if `home` has failed, and otherwise `home`.
+    server: int
+    #: Whether a path joins `server` to the core, in the direction of the route.
+    reaches_core: bool
+
+
+def core_of(topology: Topology) -> frozenset[int]:
+    """Return the protected brokers that relay."""
+    return frozenset(number for number, broker in enumerate(topology.brokers) if broker.transit) - topology.unprotected
+
+
+def is_unprotected(topology: Topology, home: int, server: int) -> bool:
+    """Return whether an end of a route is unprotected while `server` serves the clients of `home`."""
+    return home in topology.unprotected and server in topology.unprotected
+
+
+def judge_cut(topology: Topology, publisher: RouteEnd, subscriber: RouteEnd) -> Literal["exempt", "MOM510", "MOM502"]:
+    """Judge a route that a tolerated failure leaves without a path."""
+    unprotected = [end for end in (publisher, subscriber) if is_unprotected(topology, end.home, end.server)]
+    if not unprotected:
+        return "MOM502"
+    return "MOM510" if all(end.reaches_core for end in unprotected) else "exempt"
 
 
 def separate_entries(topology: Topology) -> dict[Place, Sequence[int]]:

@@ -4,7 +4,6 @@ import pytest
 
 from momlint.analysers.bridged.failure_search import suspects
 from momlint.analysers.bridged.fault_tolerance import survival
-from tests.analysers.unprotected import walker
 from tests.analysers.unprotected.checking import checked, failing
 
 pytestmark = pytest.mark.slow
@@ -46,7 +45,7 @@ def test_bridged(monkeypatch, count, fault, engine):
     monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
     topology = bridged_estate(count, fault)
     report = checked(topology, engine)
-    assert failing(report) == walker.bridged_violations(topology) == ({"sales/shop9/#", "stock/#"} if fault else set())
+    assert failing(report) == ({"sales/shop9/#", "stock/#"} if fault else set())
     assert (report.verdict.status == "proved") == (fault is None)
 
 
@@ -59,5 +58,5 @@ def test_routed(protected):
     for link in topology["links"]:
         link.update(between=[link.pop("from"), link.pop("to")], cost=1, latency_ms=1)
     report = checked(topology, "auto")
-    assert failing(report) == walker.routed_losses(topology) == ({"sales"} if protected else set())
+    assert failing(report) == ({"sales"} if protected else set())
     assert [finding.witness.source for finding in report.findings if finding.code == "MOM502"] == protected

@@ -19,6 +19,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.arcs import unconnected
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.sizes import limit_scenarios
+from momlint.model.topology.covered_failures import covers_colour
 from momlint.model.topology.tolerated import ElementKind, ElementNoun, FailureLimit, ToleratedCase
 
 if TYPE_CHECKING:
@@ -26,8 +27,6 @@ if TYPE_CHECKING:
 
     from momlint.model.topology.resolved import Tolerate, Topology
 
-#: The number of group combinations to try before assuming that `tolerate` covers a failure.
-_MAX_TRIED = 10_000
 #: The number of single failures in one connectivity query.
 _TOGETHER = 512
 
@@ -117,26 +116,15 @@ class Elements:
 
     def promises(self, promise: Tolerate, links: Iterable[int], brokers: Iterable[int]) -> bool:
         """Return whether the fault-tolerance requirement covers the failure of exactly these links and brokers."""
-        failed_links, failed_brokers = frozenset(links), frozenset(brokers)
-        return any(self._covers(case, failed_links, failed_brokers) for case in promise.cases)
+        groups = [self._numbered(*group) for group in self.groups] if promise.groups else []
+        return covers_colour(promise, self._numbered(links, brokers), groups, self._covers_singly)
 
-    def _covers(self, case: ToleratedCase, links: frozenset[int], brokers: frozenset[int]) -> bool:
-        """Search combinations of the groups that a failure contains. Return True after `_MAX_TRIED` attempts."""
-        inside = [
-            index
-            for index, (group_links, group_brokers) in enumerate(self.groups)
-            if case.covers_groups([index]) and links.issuperset(group_links) and brokers.issuperset(group_brokers)
-        ]
-        tried = 0
-        for size in range(min(case.groups.most + case.sites.most, len(inside)) + 1):
-            for chosen in combinations(inside, size):
-                tried += 1
-                other_links = links.difference(*(self.groups[index][0] for index in chosen))
-                other_brokers = brokers.difference(*(self.groups[index][1] for index in chosen))
-                are_others_covered = case.links.covers(other_links) and case.brokers.covers(other_brokers)
-                if (are_others_covered and case.covers_groups(chosen)) or tried > _MAX_TRIED:
-                    return True
-        return False
+    def _numbered(self, links: Iterable[int], brokers: Iterable[int]) -> set[int]:
+        return {*links, *(self.links + broker for broker in brokers)}
+
+    def _covers_singly(self, case: ToleratedCase, elements: Set[int]) -> bool:
+        links, brokers = self.kills(elements)
+        return case.links.covers(links) and case.brokers.covers(brokers)
 
     def splits(self, promise: Tolerate, size: int) -> list[Split]:
         """Return each tolerated way to fail `size` elements. The splits of different cases may share failures.
