@@ -1,0 +1,430 @@
+"""The reference for bridged topologies: says which requirements a file breaks.
+
+It reads the long form, in which brokers are a mapping, each link has an ``id``, and no selector occurs. It imports
+nothing from momlint. `bridged_topics` defines filters, and `bridged_flow` defines what links do with a message.
+"""
+
+from collections import Counter, defaultdict
+from functools import cached_property
+from itertools import combinations, product
+from typing import NamedTuple
+
+from tests.reference.bridged_flow import Network, connection_of, exact, first_up
+from tests.reference.bridged_topics import SEPARATORS, Filter, Renaming, example_topics, link_filters
+
+ROLES = "publishers", "subscribers"
+#: The kinds of fault that are warnings. All kinds withhold the proof.
+WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut"})
+
+
+class Fault(NamedTuple):
+    """A broken requirement, with an example.
+
+    | Kind | Meaning |
+    |---|---|
+    | loss | A required message can miss its subscriber, although links lead there |
+    | partial-loss | A subscription misses topics that it only has in common with a publication |
+    | cut | A failure leaves a required route no chain of links |
+    | core-cut | The same for an unprotected end that still reaches a protected broker that relays |
+    | stranded | A broker fails together with all its failover targets |
+    | loop, duplicate, leak, budget | A copy circles, arrives twice, reaches a forbidden broker or arrives late |
+    """
+
+    kind: str
+    #: The key of the entry of ``topics`` that states the requirement, if there is one.
+    entry: str | None = None
+    failed: tuple = ()
+    publisher: str = ""
+    topic: str = ""
+    broker: str = ""
+
+
+class Client(NamedTuple):
+    """A publisher or subscriber. `key` names its entry of ``topics``, and is None for an item of a list."""
+
+    home: str
+    filter: Filter
+    key: str | None = None
+    has_prefix: bool = True
+    is_local: bool = False
+
+
+class Requirement(NamedTuple):
+    """A topic that must travel from a publisher to a subscriber."""
+
+    publisher: Client
+    subscriber: Client
+    topic: str
+    #: The topic must arrive as it was published. Otherwise, any name that the subscriber matches will do.
+    keeps_name: bool = False
+    loss: str = "loss"
+
+
+def faults_of(document):
+    """Yield the faults of a topology, those of normal operation first."""
+    return Reference(document).faults()
+
+
+def as_list(value):
+    return value if isinstance(value, list) else [value]
+
+
+class Reference:
+    """The clients, requirements and failures of one topology."""
+
+    def __init__(self, document):
+        self.document = document
+        self.syntax = document["routing"].get("syntax", "mqtt")
+        self.entries = document.get("topics", {})
+        self.failures = document.get("failures", {})
+        self.publishers = self._clients("publishers", "publications")
+        self.subscribers = self._clients("subscribers", "subscriptions")
+        self.link_filters = [item for link in document["links"] for item in link_filters(link, self.syntax) or ()]
+        self.renamings = {item.renaming for item in self.link_filters} - {None, Renaming()}
+        self.declares_publishers = bool(self.publishers)
+        self.topics = self._example_topics()
+        if not self.declares_publishers:
+            self.publishers = [Client(broker, None, has_prefix=False) for broker in document["brokers"]]
+        self.normal = Scenario(self, frozenset())
+
+    def filter_of(self, key):
+        return Filter(self.entries[key].get("topic", key), self.syntax, self.syntax)
+
+    def _clients(self, role, section):
+        clients = []
+        for key, entry in self.entries.items():
+            pattern = self.filter_of(key)
+            if role == "subscribers" and "arrives_as" in entry:
+                pattern = pattern._replace(text=entry["arrives_as"])
+            clients += [Client(broker, pattern, key) for broker in entry.get(role, ())]
+        for item in self.document.get(section, ()):
+            pattern = Filter(item["filter"], item.get("syntax", self.syntax), self.syntax)
+            clients.append(Client(item["at"], pattern, None, "syntax" not in item, item.get("local", False)))
+        return clients
+
+    def _example_topics(self):
+        filters = {client.filter for client in self.publishers + self.subscribers}
+        filters |= {item.filter for item in self.link_filters} | set(map(self.filter_of, self.entries))
+        prefixes = {broker["prefix"] for broker in self.document["brokers"].values() if "prefix" in broker}
+        renamings = self.renamings | {Renaming(add=prefix) for prefix in prefixes}
+        renamings |= {Renaming(strip=prefix) for prefix in prefixes}
+        topics = example_topics(filters, renamings, self.syntax)
+        # No MQTT wildcard matches a first level that starts with a dollar.
+        return [*topics, "$system", SEPARATORS[self.syntax].join(["$system", "other"])]
+
+    @cached_property
+    def messages(self):
+        """Map each publisher to the topics that it may publish."""
+        return {
+            publisher: [topic for topic in self.topics if not publisher.filter or publisher.filter.matches(topic)]
+            for publisher in self.publishers
+        }
+
+    def entry_of(self, client):
+        return self.entries.get(client.key, {})
+
+    def forbidden_by(self, key):
+        entry = self.entries.get(key, {})
+        return {*entry.get("never", ())} | {*entry.get("never_others", ())} - {*entry.get("subscribers", ())}
+
+    # What is required
+
+    @cached_property
+    def requirements(self):
+        if not self.declares_publishers:
+            return []
+        requirements = []
+        for publisher, subscriber in product(self.publishers, self.subscribers):
+            topics = self.messages[publisher]
+            if publisher.key is not None and publisher.key == subscriber.key:
+                # A route within one broker is required like any other. A split takeover can pull its ends apart.
+                keeps_name = "arrives_as" not in self.entry_of(publisher)
+                requirements += [Requirement(publisher, subscriber, topic, keeps_name) for topic in topics]
+                continue
+            # A delivery that `never` forbids is not shared.
+            topics = [topic for topic in topics if (publisher, topic, subscriber.home) not in self.prohibitions]
+            is_renamed = "arrives_as" in self.entry_of(subscriber)
+            if self._is_subscription(subscriber) or (publisher.key is None and not is_renamed):
+                requirements += self._subscribed(publisher, subscriber, topics)
+            elif not is_renamed and "arrives_as" not in self.entry_of(publisher):
+                common = filter(subscriber.filter.matches, topics)
+                requirements += [Requirement(publisher, subscriber, topic, keeps_name=True) for topic in common]
+        return requirements
+
+    def _is_subscription(self, subscriber):
+        if subscriber.key is None:
+            return True
+        has_other_sources = self.renamings or self.document.get("publications")
+        return bool(has_other_sources) and not self.entry_of(subscriber).get("publishers")
+
+    def _subscribed(self, publisher, subscriber, topics):
+        """Yield what a subscription requires of a publisher."""
+        is_covered = all(map(subscriber.filter.matches, self.messages[publisher]))
+        arrivals = {topic: self.normal.arrivals(publisher, subscriber, topic) for topic in topics}
+        paths = {tuple(step.renaming for step in copy.path) for copies in arrivals.values() for copy in copies}
+        for topic in topics:
+            if is_covered or arrivals[topic]:
+                yield Requirement(publisher, subscriber, topic)
+            elif subscriber.filter.matches(topic) or any(
+                self._would_match(publisher, subscriber, topic, path) for path in paths
+            ):
+                yield Requirement(publisher, subscriber, topic, loss="partial-loss")
+
+    def _would_match(self, publisher, subscriber, topic, renamings):
+        """Return whether a subscription would match a topic that had its prefix replaced like another topic."""
+        name = self.normal.stored(publisher, "publishers", topic)
+        for renaming in renamings:
+            if renaming.to or not name.startswith(renaming.strip):
+                return False
+            name = renaming.apply(name)
+        return self.normal.filter_of(subscriber).matches(name)
+
+    @cached_property
+    def prohibitions(self):
+        """Map each publisher, topic and broker that it must never reach to the keys of the entries that say so."""
+        prohibitions = defaultdict(list)
+        for key, publisher in product(self.entries, self.publishers * self.declares_publishers):
+            is_renamed = "arrives_as" in self.entry_of(publisher) or "arrives_as" in self.entries[key]
+            if is_renamed and publisher.key not in (None, key):
+                continue
+            # The publisher's own broker is exempt, but its failover target is not.
+            brokers = sorted(self.forbidden_by(key) - {publisher.home})
+            for broker, topic in product(brokers, filter(self.filter_of(key).matches, self.messages[publisher])):
+                if publisher.key == key or not self._is_asked_for(key, publisher, topic, broker):
+                    prohibitions[publisher, topic, broker].append(key)
+        return dict(prohibitions)
+
+    def _is_asked_for(self, key, publisher, topic, broker):
+        """Return whether a delivery that the entry `key` forbids is required elsewhere.
+
+        It is if another entry has that route, or if the broker subscribes to nothing but forbidden topics. A wider
+        subscription does not ask for them.
+        """
+        for subscriber in self.subscribers:
+            if subscriber.home != broker or subscriber.key == key:
+                continue
+            has_route = publisher.home in self.entry_of(subscriber).get("publishers", ())
+            if has_route and self.filter_of(subscriber.key).matches(topic):
+                return True
+            wanted = filter(subscriber.filter.matches, self.topics)
+            if subscriber.filter.matches(topic) and all(map(self.filter_of(key).matches, wanted)):
+                return True
+        return False
+
+    # What may fail
+
+    def _stopped(self, names):
+        """Return the brokers and connections that some names stand for. A link fails with its whole connection."""
+        connections = {link["id"]: connection_of(link) for link in self.document["links"]}
+        members = [member for name in names for member in self.document.get("groups", {}).get(name, [name])]
+        return frozenset(connections.get(member, member) for member in members)
+
+    def tolerated(self):
+        """Return every failure that ``tolerate`` covers."""
+        brokers = self.document["brokers"]
+        connections = sorted({connection_of(link) for link in self.document["links"]})
+        sites = sorted({broker["site"] for broker in brokers.values() if "site" in broker})
+        own_brokers = [name for name in brokers if not brokers[name].get("external")]
+        failures = {}
+        for case in as_list(self.failures.get("tolerate", [])):
+            among = [name for name in own_brokers if name in as_list(case.get("among", own_brokers))]
+            units = {
+                "links": [{connection} for connection in connections],
+                "brokers": [{name} for name in among],
+                "groups": [self._stopped([group]) for group in self.document.get("groups", {})],
+                "sites": [{name for name in own_brokers if brokers[name].get("site") == site} for site in sites],
+            }
+            for picked in product(*(_subsets(units[kind], case.get(kind, 0)) for kind in units)):
+                failures[frozenset().union(*(unit for units_of_kind in picked for unit in units_of_kind))] = None
+        return [*failures]
+
+    def faults(self):
+        yield from self.normal.faults()
+        yield from self.normal.unserved_subscriptions()
+        # A colour that stops exactly what a tolerated failure stops is judged as that failure.
+        tolerated = self.tolerated()
+        colours = [self._stopped(names) for names in self.failures.get("colours", {}).values()]
+        for failed in dict.fromkeys(colours + tolerated):
+            if failed:
+                yield from Scenario(self, failed, is_tolerated=failed in tolerated).faults()
+
+
+def _subsets(units, most):
+    return [subset for size in range(most + 1) for subset in combinations(units, size)]
+
+
+class Scenario:
+    """The topology while some brokers and connections are down."""
+
+    def __init__(self, reference, failed, *, is_tolerated=False):
+        self.reference, self.failed, self.is_tolerated = reference, failed, is_tolerated
+        self.brokers = reference.document["brokers"]
+        self._servers = {
+            (name, role): first_up([name, *self._targets(name, role)], failed)
+            for name in self.brokers
+            for role in ROLES
+        }
+        served = [client for client in reference.subscribers if self.server(client, "subscribers")]
+        self.subscriptions = [(self.server(client, "subscribers"), self.filter_of(client)) for client in served]
+        self.network = Network(reference.document, failed, self.subscriptions if reference.subscribers else None)
+
+    def _targets(self, broker, role):
+        targets = self.reference.failures.get("takeover", {}).get(broker, [])
+        return as_list(targets[role] if isinstance(targets, dict) else targets)
+
+    def server(self, client, role):
+        """Return the broker that serves a client, or None. Failover is not transitive."""
+        # A `local` subscription belongs to its broker, like a queue binding, and does not move.
+        return first_up([client.home], self.failed) if client.is_local else self._servers[client.home, role]
+
+    def stored(self, client, role, text):
+        """Return a client's topic or filter as its broker stores it. After a takeover, the target's prefix applies."""
+        prefix = self.brokers[self.server(client, role)].get("prefix", "")
+        return prefix + text if client.has_prefix else text
+
+    def filter_of(self, subscriber):
+        text, syntax, routing_syntax = subscriber.filter
+        return Filter(self.stored(subscriber, "subscribers", text), syntax, routing_syntax)
+
+    def runs(self, publisher, topic, order=None):
+        origin = self.server(publisher, "publishers")
+        return self.network.runs(origin, self.stored(publisher, "publishers", topic), order) if origin else []
+
+    def _received(self, requirement, run):
+        """Return the copies of a run that satisfy a requirement."""
+        subscriber = requirement.subscriber
+        server = self.server(subscriber, "subscribers")
+        copies = [copy for copy in run.copies if copy.header.broker == server]
+        if requirement.keeps_name:
+            name = self.stored(subscriber, "subscribers", requirement.topic)
+            return [copy for copy in copies if copy.header.topic == name]
+        wanted = self.filter_of(subscriber)
+        return [copy for copy in copies if wanted.matches(copy.header.topic)]
+
+    def arrivals(self, publisher, subscriber, topic):
+        """Return the copies of a message that a subscriber gets in any run."""
+        requirement = Requirement(publisher, subscriber, topic)
+        return [copy for run in self.runs(publisher, topic) for copy in self._received(requirement, run)]
+
+    def _fault(self, kind, entry, publisher, topic, broker):
+        return Fault(kind, entry, tuple(sorted(self.failed)), publisher.home, topic, broker)
+
+    def faults(self):
+        for publisher, topics in self.reference.messages.items():
+            for topic in topics:
+                yield from self._loops_and_duplicates(publisher, topic)
+        for requirement in self.reference.requirements:
+            publisher, subscriber = requirement.publisher, requirement.subscriber
+            for kind in self._violations(requirement):
+                yield self._fault(kind, subscriber.key, publisher, requirement.topic, subscriber.home)
+        for (publisher, topic, broker), keys in self.reference.prohibitions.items():
+            if any(copy.header.broker == broker for run in self.runs(publisher, topic) for copy in run.copies):
+                yield from (self._fault("leak", key, publisher, topic, broker) for key in keys)
+        for role in ROLES:
+            for client in getattr(self.reference, role):
+                if self._targets(client.home, role) and not client.is_local and not self.server(client, role):
+                    yield self._fault("stranded", None, client, "", client.home)
+
+    def _loops_and_duplicates(self, publisher, topic):
+        runs = self.runs(publisher, topic)
+        if any(copy.loops for run in runs for copy in run.copies):
+            yield self._fault("loop", None, publisher, topic, "")
+            return
+        repeated = set()
+        for run in runs:
+            counts = Counter((copy.header.broker, copy.header.topic) for copy in run.copies)
+            repeated |= {arrival for arrival, count in counts.items() if count > 1}
+        for broker, name in sorted(repeated):
+            # A second copy is a duplicate only if a subscriber gets it, or if the file declares no subscriber.
+            is_wanted = any(server == broker and pattern.matches(name) for server, pattern in self.subscriptions)
+            if is_wanted or not self.reference.subscribers:
+                yield self._fault("duplicate", None, publisher, topic, broker)
+
+    def unserved_subscriptions(self):
+        """Yield a loss for each subscription that no message reaches, and of which no message is required."""
+        reference = self.reference
+        expecting = {requirement.subscriber for requirement in reference.requirements}
+        for subscriber in reference.subscribers:
+            if subscriber in expecting:
+                continue
+            # Without declared publishers, any broker may publish, but only `local` is content with its own.
+            publishers = reference.publishers
+            if not (reference.declares_publishers or subscriber.is_local):
+                publishers = [publisher for publisher in publishers if publisher.home != subscriber.home]
+            messages = [(publisher, topic) for publisher in publishers for topic in reference.messages[publisher]]
+            if not any(self.arrivals(publisher, subscriber, topic) for publisher, topic in messages):
+                yield Fault("loss", subscriber.key, broker=subscriber.home)
+
+    def _violations(self, requirement):
+        """Yield the kinds of fault of one requirement."""
+        source = self.server(requirement.publisher, "publishers")
+        destination = self.server(requirement.subscriber, "subscribers")
+        if not (source and destination) or (self.failed and requirement.loss == "partial-loss"):
+            return
+        if self.failed and destination not in self.network.reachable(source):
+            yield from self._cut(requirement, source, destination)
+            return
+        runs = [run for run in self.runs(requirement.publisher, requirement.topic) if not run.deprives]
+        if not all(self._received(requirement, run) for run in runs):
+            yield requirement.loss
+        if self._exceeds_budget(requirement):
+            yield "budget"
+
+    def _cut(self, requirement, source, destination):
+        """Judge a route that no chain of links connects.
+
+        A moved route is judged like any other. The manual exempts one that is disconnected with its own ends working
+        too, but that is an error unless the user accepts the cut.
+        """
+        listed = set(self.reference.failures.get("unprotected", ()))
+        core = {name for name in self.brokers if name not in listed | self.failed and self.network.relays(name)}
+        reaches_core = []
+        if {requirement.publisher.home, source} <= listed:
+            reaches_core.append(bool(core & self.network.reachable(source, through_any=False)))
+        if {requirement.subscriber.home, destination} <= listed:
+            reaches_core.append(any(destination in self.network.reachable(name, through_any=False) for name in core))
+        if not (self.is_tolerated and reaches_core):
+            yield "cut"
+        elif all(reaches_core):
+            yield "core-cut"
+
+    def _exceeds_budget(self, requirement):
+        """Return whether some run delivers the message, but no copy of that run meets all budgets of the entry."""
+        entry = self.reference.entry_of(requirement.subscriber)
+        max_hops, max_latency = entry.get("max_hops"), entry.get("max_latency_ms")
+        if isinstance(max_latency, dict):
+            max_latency = (
+                max_latency.get("failure") if self.failed else max_latency.get("normal", max_latency.get("failure"))
+            )
+
+        if max_hops is None and max_latency is None:
+            return False
+        # The latencies decide which copy a receiver keeps. Without any, the copy with the fewest hops counts.
+        if max_latency is not None:
+            order = _by_time
+        elif any("latency_ms" in link for link in self.network.links):
+            order = _by_time_and_hops
+        else:
+            order = _by_hops
+        for run in self.runs(requirement.publisher, requirement.topic, order):
+            copies = self._received(requirement, run)
+            timely = [copy for copy in copies if max_latency is None or copy.time <= exact(max_latency)]
+            if (
+                copies
+                and not run.deprives
+                and not any(max_hops is None or _by_hops(copy) <= max_hops for copy in timely)
+            ):
+                return True
+        return False
+
+
+def _by_time(copy):
+    return copy.time
+
+
+def _by_hops(copy):
+    return len(copy.path)
+
+
+def _by_time_and_hops(copy):
+    return copy.time, len(copy.path)

@@ -1,0 +1,129 @@
+"""Compares the report of ``check`` with the reference."""
+
+import json
+from contextlib import nullcontext
+
+import momlint
+from tests.reference.bridged import WARNINGS, faults_of
+from tests.support.reductions import forced_reductions
+
+#: The code and severity of a finding → the kinds of fault that it can report.
+KINDS = {
+    ("MOM409", "error"): {"stranded"},
+    ("MOM502", "error"): {"loss", "cut"},
+    ("MOM503", "error"): {"cut"},
+    ("MOM506", "error"): {"cut"},
+    ("MOM510", "warning"): {"core-cut"},
+    ("MOM601", "error"): {"budget"},
+    ("MOM602", "error"): {"budget"},
+    ("MOM801", "error"): {"loop"},
+    ("MOM803", "error"): {"loss", "cut"},
+    ("MOM803", "warning"): {"partial-loss"},
+    ("MOM804", "warning"): {"duplicate"},
+    ("MOM807", "error"): {"loop"},
+    ("MOM819", "error"): {"leak"},
+}
+#: Warnings that the reference does not define. They point out an unused part of a file, or a loop outside the
+#: declared failures, and may withhold the proof.
+ADVICE = {"MOM201", "MOM202", "MOM203", "MOM204", "MOM205", "MOM503", "MOM603", "MOM801", "MOM805", "MOM807", "MOM812"}
+UNDECIDED = "MOM901"
+#: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
+HIDDEN_BY = {
+    "budget": {"loss", "cut"},
+    "core-cut": {"loss", "cut", "stranded"},
+    "duplicate": {"loop"},
+    "partial-loss": {"loss"},
+}
+
+
+def text_of(document):
+    """Write a topology as YAML, with a line for each broker, link and entry."""
+    lines = []
+    for section, value in document.items():
+        if value and isinstance(value, list):
+            lines += [f"{section}:", *(f"  - {json.dumps(item)}" for item in value)]
+        elif value and isinstance(value, dict):
+            lines += [f"{section}:", *(f"  {json.dumps(key)}: {json.dumps(item)}" for key, item in value.items())]
+        else:
+            lines.append(f"{section}: {json.dumps(value)}")
+    return "\n".join(lines) + "\n"
+
+
+def check(document, *, reduced=False):
+    with forced_reductions() if reduced else nullcontext():
+        return momlint.check_text(text_of(document), "topology.yaml")
+
+
+def kinds_of(finding):
+    return KINDS.get((finding.code, finding.severity.value), set())
+
+
+def reported_kinds(report):
+    return {kind for finding in report.findings for kind in kinds_of(finding)}
+
+
+def is_undecided(report):
+    return any(finding.code == UNDECIDED for finding in report.findings)
+
+
+def entry_states(document, report):
+    """Return the states of each entry of ``topics``. An entry has a further state for each overlap."""
+    if "topics" not in document:
+        return {}
+    first_line = text_of(document).splitlines().index("topics:") + 2
+    keys = dict(enumerate(document["topics"], first_line))
+    states = {key: set() for key in document["topics"]}
+    for requirement in report.verdict.requirements:
+        if requirement.line in keys:
+            states[keys[requirement.line]].add(requirement.state.value)
+    return states
+
+
+def disagreements(document, report):
+    """Return one line for each way in which a report differs from the reference. Equal causes give equal lines."""
+    faults = [*faults_of(document)]
+    expected, reported = {fault.kind for fault in faults}, reported_kinds(report)
+    lines = [f"failure: {failure}" for failure in report.failures]
+    has_advice = False
+    for finding in report.findings:
+        name = f"{finding.code} {finding.severity.value}"
+        if kinds_of(finding):
+            lines += [] if kinds_of(finding) & expected else [f"false {name}"]
+        elif finding.code in ADVICE and finding.severity.value == "warning":
+            has_advice = True
+        elif finding.severity.value != "note" and finding.code != UNDECIDED:
+            lines.append(f"unexpected {name}")
+    is_proved = report.verdict.status is momlint.Status.PROVED
+    if is_proved and faults:
+        return [f"false proof: {' and '.join(sorted(expected))}"]
+    if not is_undecided(report):
+        lines += [
+            f"missed {kind}" for kind in sorted(_due(faults) - reported) if not HIDDEN_BY.get(kind, set()) & reported
+        ]
+        if not (is_proved or faults or has_advice or lines):
+            lines.append(f"sound file is {report.verdict.status.value}")
+    for key, states in entry_states(document, report).items():
+        lines += _entry_disagreements(
+            {fault.kind for fault in faults if fault.entry == key}, states, bool(faults) or has_advice
+        )
+    return [*dict.fromkeys(lines)]
+
+
+def _due(faults):
+    """Return the kinds of fault that need a finding."""
+    return {fault.kind for fault in faults}
+
+
+def _entry_disagreements(kinds, states, may_be_doubted):
+    errors = kinds - WARNINGS
+    if "fails" in states:
+        return [] if errors else ["an entry fails without a fault"]
+    if kinds and states == {"holds"}:
+        return [f"an entry holds despite {' and '.join(sorted(kinds))}"]
+    if "undecided" in states:
+        return []
+    if errors:
+        return [f"an entry is {' and '.join(sorted(states))} despite {' and '.join(sorted(errors))}"]
+    if states - {"holds"} and not may_be_doubted:
+        return [f"a sound entry is {' and '.join(sorted(states))}"]
+    return []

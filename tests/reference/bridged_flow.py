@@ -1,0 +1,329 @@
+"""The reference for links: follows one message through every pick and every order of arrival."""
+
+from collections import defaultdict
+from dataclasses import dataclass
+from fractions import Fraction
+from itertools import product
+from typing import NamedTuple
+
+from tests.reference.bridged_topics import SEPARATORS, Renaming, link_filters, renaming_of
+
+#: A topic that has gained this many levels grows for ever. The files have too few brokers and hops to stop it later.
+MAX_GROWTH = 7
+#: The search of one message gives up after this many steps.
+MAX_STEPS = 400
+
+
+class TooLarge(Exception):
+    """A message has too many copies, picks and orders."""
+
+
+class Arc(NamedTuple):
+    """One working direction of a link. `number` is the position of the link in the file."""
+
+    number: int
+    link: dict
+    sender: str
+    receiver: str
+    filters: tuple | None
+    latency: Fraction
+
+
+class Header(NamedTuple):
+    """All that decides where a copy goes next."""
+
+    broker: str
+    topic: str
+    #: The number of the link that brought the copy, if split horizon remembers it.
+    came_by: int | None = None
+    #: The counter of each guarded link that the copy has crossed, as far as a limit can notice.
+    counted: tuple = ()
+    visited: frozenset = frozenset()
+
+
+class Step(NamedTuple):
+    """One link on the path of a copy."""
+
+    number: int
+    header: Header
+    #: What the link did to the topic. It has `strip` only if the topic had that prefix.
+    renaming: Renaming
+
+
+@dataclass(eq=False)
+class Copy:
+    """A copy that arrives at `header.broker`. There is one object for each path."""
+
+    header: Header
+    path: tuple = ()
+    #: The time at which the broker has processed it.
+    time: Fraction = 0
+    #: The path up to the last link that forgets. Copies with equal values are one message for deduplication.
+    message: tuple = ()
+    is_deduplicated: bool = False
+    #: The copy has closed a cycle that it can repeat for ever. It is not followed further.
+    loops: bool = False
+    #: What its broker may send next, once that is known.
+    picks: list | None = None
+
+
+class Run(NamedTuple):
+    """The copies that brokers accept under one combination of picks and one order, including the published one."""
+
+    copies: frozenset
+    #: A fallback took a message from a working link. Delivery assumes that this does not happen.
+    deprives: bool
+
+
+def exact(number):
+    return number if isinstance(number, int) else Fraction(str(number))
+
+
+def connection_of(link):
+    return link.get("connection", link["id"])
+
+
+def ends_of(link):
+    return link.get("between") or [link["from"], link["to"]]
+
+
+def first_up(brokers, failed):
+    return next((broker for broker in brokers if broker not in failed), None)
+
+
+class Network:
+    """The links of a topology while the brokers and connections in `failed` are down.
+
+    `subscriptions` holds pairs of a broker and a filter. It is None if the file declares no subscriber.
+    """
+
+    def __init__(self, document, failed=frozenset(), subscriptions=None):
+        self.brokers, self.links = document["brokers"], document["links"]
+        self.routing = document["routing"]
+        self.syntax = self.routing.get("syntax", "mqtt")
+        self.subscriptions = subscriptions
+        # A broker's guard overrides single keys of `routing.guard`, and keeps the others.
+        shared = self.routing.get("guard", {})
+        self.guards = {name: shared | broker.get("guard", {}) for name, broker in self.brokers.items()}
+        limits = [guard.get("hops", 0) for guard in self.guards.values()]
+        self._highest_limit = max(limits + [link.get("max_hops", 0) for link in self.links])
+        self.leaving = defaultdict(list)
+        for number, link in enumerate(self.links):
+            if connection_of(link) not in failed:
+                self._add_link(number, link, failed)
+        arcs = [arc for arcs in self.leaving.values() for arc in arcs]
+        self._deduplicating = {arc.receiver for arc in arcs if arc.link.get("deduplicated")}
+        self._combinations = {broker: [*_combinations(self.leaving[broker])] for broker in self.brokers}
+        self._runs = {}
+
+    def _add_link(self, number, link, failed):
+        # `between` applies every key in both directions: also `add`, `strip` and `choice`. It does not undo a renaming.
+        ends = ends_of(link)
+        directions = [ends, ends[::-1]] if "between" in link else [ends]
+        for tail, head in directions:
+            latency = link.get("latency_ms", 0)
+            if isinstance(latency, dict):
+                latency = latency[f"{tail}->{head}"]
+            standbys = link.get("alternatives", {})
+            sender, receiver = (first_up([end, *standbys.get(end, ())], failed) for end in (tail, head))
+            if sender and receiver and sender != receiver:
+                arc = Arc(number, link, sender, receiver, link_filters(link, self.syntax), exact(latency))
+                self.leaving[sender].append(arc)
+
+    def relays(self, broker):
+        return self.brokers[broker].get("transit", True)
+
+    def reachable(self, start, *, through_any=True):
+        """Return the brokers to which a chain of links leads, whatever their filters and limits.
+
+        A chain also passes a broker with ``transit: false``, unless `through_any` is false.
+        """
+        reached = [start]
+        for broker in reached:
+            if through_any or broker == start or self.relays(broker):
+                reached += {arc.receiver for arc in self.leaving[broker]}.difference(reached)
+        return set(reached)
+
+    def runs(self, broker, topic, order=None):
+        """Return every run of one message. Copies arrive in any order, or sorted by the key `order` with any ties."""
+        order = order if self._deduplicating else None
+        if (broker, topic, order) not in self._runs:
+            published = Copy(Header(broker, topic), time=self._processing(broker))
+            self._runs[broker, topic, order] = self._search(published, order)
+        return self._runs[broker, topic, order]
+
+    def _processing(self, broker):
+        return exact(self.brokers[broker].get("processing_ms", 0))
+
+    def _search(self, published, order):
+        # The published copy is accepted like any other, so the publisher's broker has seen its own message.
+        waiting = [(frozenset(), frozenset([published]), False)]
+        tried, runs = set(waiting), []
+        while waiting:
+            if len(tried) > MAX_STEPS:
+                raise TooLarge
+            accepted, in_flight, deprives = waiting.pop()
+            seen = {_identity(copy) for copy in accepted}
+            in_flight = {copy for copy in in_flight if not (copy.is_deduplicated and _identity(copy) in seen)}
+            if not in_flight:
+                runs.append(Run(accepted, deprives))
+            for copy in self._next_arrivals(in_flight, seen, order):
+                copy.picks = copy.picks or [*self._picks(copy, published.header.topic)]
+                for sent, is_deprived in copy.picks:
+                    state = accepted | {copy}, frozenset(in_flight - {copy} | sent), deprives or is_deprived
+                    if state not in tried:
+                        tried.add(state)
+                        waiting.append(state)
+        return runs
+
+    def _next_arrivals(self, in_flight, seen, order):
+        """Return the copies that may arrive next. It does not matter when a copy arrives that can displace no other."""
+        for copy in sorted(in_flight, key=lambda copy: [step.number for step in copy.path]):
+            if copy.header.broker not in self._deduplicating or _identity(copy) in seen:
+                return [copy]
+        if order and in_flight:
+            first = min(map(order, in_flight))
+            return [copy for copy in in_flight if order(copy) == first]
+        return in_flight
+
+    def _picks(self, copy, published_topic):
+        """Yield the copies that a broker sends under each combination of picks, and whether a link is deprived."""
+        if copy.loops or (copy.path and not self.relays(copy.header.broker)):
+            yield set(), False
+            return
+        copies = {}
+        for picked, deprives in self._combinations[copy.header.broker]:
+            sending = self._forwarded(copy.header, picked)
+            for arc, step in sending:
+                if step not in copies:
+                    copies[step] = self._crossed(copy, arc, step, published_topic)
+            yield {copies[step] for _, step in sending}, deprives
+
+    def _forwarded(self, header, arcs):
+        """Apply the filters and the loop prevention of the picked links."""
+        guard, sending, served = self.guards[header.broker], [], set()
+        for arc in arcs:
+            renaming = renaming_of(arc.filters, header.topic)
+            if renaming is None or self._exceeds_hop_limit(header, arc):
+                continue
+            topic = renaming.apply(header.topic)
+            if not self._has_demand(arc, topic):
+                continue
+            if guard.get("once") and not arc.link.get("forgets"):
+                if (arc.receiver, topic) in served:
+                    continue
+                served.add((arc.receiver, topic))
+            if not (self._goes_back(header, arc) or self._revisits(header, arc)):
+                sending.append((arc, Step(arc.number, self._header_after(header, arc, topic), renaming)))
+        return sending
+
+    def _exceeds_hop_limit(self, header, arc):
+        # An unguarded link has no limit. A link with a `counter` has only its own, and others do not count that link.
+        counter = arc.link.get("counter", "")
+        limit = arc.link.get("max_hops", None if counter else self.guards[arc.sender].get("hops"))
+        return limit is not None and not _is_unguarded(arc.link) and header.counted.count(counter) >= limit
+
+    def _goes_back(self, header, arc):
+        # The `split_horizon` of the sender counts. It also keeps a message from leaving over an unguarded link.
+        if header.came_by is None:
+            return False
+        split_horizon = self.guards[arc.sender].get("split_horizon", "none")
+        if split_horizon == "connection":
+            return connection_of(arc.link) == connection_of(self.links[header.came_by])
+        return split_horizon == "link" and arc.number == header.came_by
+
+    def _marks(self, broker):
+        """Return what a broker records of itself in a message. Each broker follows its own `visited`."""
+        attribute = self.guards[broker].get("visited", "none")
+        return set() if attribute == "none" else {self.brokers[broker].get(attribute, broker)}
+
+    def _revisits(self, header, arc):
+        # The receiver looks for its own mark, so a broker without `visited` accepts a message again.
+        return not _is_unguarded(arc.link) and self._marks(arc.receiver) & (header.visited | self._marks(arc.sender))
+
+    def _header_after(self, header, arc, topic):
+        link, counted, visited = arc.link, header.counted, header.visited
+        if link.get("forgets"):
+            counted, visited = (), frozenset()
+        elif not link.get("unguarded"):
+            visited |= self._marks(arc.sender)
+            if counted.count(link.get("counter", "")) < self._highest_limit:
+                counted = tuple(sorted([*counted, link.get("counter", "")]))
+        # Split horizon does not remember an unguarded link, unless that link forgets.
+        may_go_back = link.get("echo") or (link.get("unguarded") and not link.get("forgets"))
+        return Header(arc.receiver, topic, None if may_go_back else arc.number, counted, visited)
+
+    def _has_demand(self, arc, topic, passed=(), hops_left=None):
+        """Return whether a subscription has travelled up a link that would deliver `topic`.
+
+        Each link on its way limits the distance from that link, so the tightest ``demand_hops`` counts.
+        """
+        if "demand_hops" not in arc.link or self.subscriptions is None:
+            return True
+        hops_left = arc.link["demand_hops"] if hops_left is None else min(hops_left, arc.link["demand_hops"])
+        passed = (*passed, arc.sender)
+        if hops_left == 0 or arc.receiver in passed:
+            return False
+        if any(broker == arc.receiver and pattern.matches(topic) for broker, pattern in self.subscriptions):
+            return True
+        for onward in self.leaving[arc.receiver]:
+            renaming = renaming_of(onward.filters, topic)
+            if renaming is not None and self._has_demand(onward, renaming.apply(topic), passed, hops_left - 1):
+                return True
+        return False
+
+    def _crossed(self, copy, arc, step, published_topic):
+        path = (*copy.path, step)
+        separator = SEPARATORS[self.syntax]
+        grows = step.header.topic.count(separator) >= published_topic.count(separator) + MAX_GROWTH
+        return Copy(
+            header=step.header,
+            path=path,
+            time=copy.time + arc.latency + self._processing(arc.receiver),
+            message=path if arc.link.get("forgets") else copy.message,
+            is_deduplicated=bool(arc.link.get("deduplicated")),
+            loops=grows or self._closes_cycle(path),
+        )
+
+    def _closes_cycle(self, path):
+        """Return whether the last step repeats an earlier one, and can do so for ever."""
+        *earlier, last = path
+        if last not in earlier:
+            return False
+        if self.links[last.number].get("forgets"):
+            return True
+        cycle = [self.links[step.number] for step in earlier[earlier.index(last) :]]
+        return not any(link.get("deduplicated") for link in cycle)
+
+
+def _identity(copy):
+    return copy.message, copy.header.broker, copy.header.topic
+
+
+def _is_unguarded(link):
+    return link.get("unguarded") or link.get("forgets")
+
+
+def _combinations(arcs):
+    """Yield the links that a broker uses under each combination of picks, and whether one of the picks deprives."""
+    groups = defaultdict(list)
+    for arc in arcs:
+        groups[arc.link["choice"]["group"] if "choice" in arc.link else arc.number].append(arc)
+    for picks in product(*map(_alternatives, groups.values())):
+        picked = sorted((arc for alternative, _ in picks for arc in alternative), key=lambda arc: arc.number)
+        yield picked, any(deprives for _, deprives in picks)
+
+
+def _alternatives(arcs):
+    """Return what a broker may pick among the working links of a group, and whether that deprives a link."""
+    regular = [arc for arc in arcs if not arc.link.get("choice", {}).get("fallback")] or arcs
+    picks = []
+    for candidates, deprives in [(regular, False)] + [(arcs, True)] * (len(regular) < len(arcs)):
+        alternatives = defaultdict(list)
+        for arc in candidates:
+            choice = arc.link.get("choice", {})
+            alternatives[choice.get("alternative", arc.link["id"])].append(arc)
+            if choice.get("optional"):
+                alternatives[None] = []
+        picks += [(picked, deprives) for picked in alternatives.values()]
+    return picks

@@ -1,0 +1,90 @@
+"""Compares ``check`` with the reference on a series of random bridged files.
+
+python -m tests.reference.bridged_series FIRST COUNT [--shrink]
+"""
+
+import argparse
+import sys
+from collections import Counter
+from itertools import combinations
+
+from tests.reference.bridged import faults_of
+from tests.reference.bridged_comparison import check, disagreements, is_undecided, text_of
+from tests.reference.bridged_flow import TooLarge
+from tests.reference.bridged_generator import features_of, generate
+from tests.reference.shrinking import shrunk
+
+
+def is_reduced(seed):
+    """Return whether a seed runs with the reductions forced on. That is one in four sound and faulty files."""
+    return seed // 2 % 4 == 3
+
+
+def smallest(document, seed, line, compare):
+    """Shrink a file for as long as it is valid and `compare` still gives the `line`."""
+
+    def still_differs(smaller):
+        try:
+            next(faults_of(smaller), None)
+        except (KeyError, IndexError, ValueError, TooLarge):
+            return False  # The removal has left no valid file.
+        report = check(smaller, reduced=is_reduced(seed))
+        if any(finding.code.startswith("MOM1") for finding in report.findings):
+            return False
+        try:
+            return line in compare(smaller, seed, report)
+        except TooLarge:
+            return False
+
+    return shrunk(document, still_differs)
+
+
+def describe(document, seed):
+    """Print a file, an example of each kind of its faults, and its report."""
+    print(text_of(document), end="")
+    for fault in {(fault.kind, fault.entry): fault for fault in reversed([*faults_of(document)])}.values():
+        print(f"# reference: {fault}")
+    report = check(document, reduced=is_reduced(seed))
+    states = {requirement.topic: requirement.state.value for requirement in report.verdict.requirements}
+    print(f"# check{' with reductions' * is_reduced(seed)}: {report.verdict.status.value} {states}")
+    for finding in report.findings:
+        if finding.code != "MOM501":
+            print(f"#   {finding.code} {finding.severity.value}: {finding.message}")
+
+
+def parser_of(description):
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("first", type=int, help="the first seed")
+    parser.add_argument("count", type=int, help="the number of files")
+    parser.add_argument("--shrink", action="store_true", help="print a shrunk file for each class of disagreement")
+    return parser
+
+
+def run(arguments, compare):
+    """Print the disagreements and the coverage of a series, and return the exit code."""
+    classes, statuses, pairs = Counter(), Counter(), {"sound": set(), "faulty": set()}
+    for seed in range(arguments.first, arguments.first + arguments.count):
+        document, group = generate(seed), "faulty" if seed % 2 else "sound"
+        report = check(document, reduced=is_reduced(seed))
+        statuses[group, "undecided" if is_undecided(report) else report.verdict.status.value] += 1
+        pairs[group].update(combinations(sorted(features_of(document)), 2))
+        for line in compare(document, seed, report):
+            print(f"{seed}: {line}", flush=True)
+            classes[line] += 1
+            if arguments.shrink and classes[line] == 1:
+                describe(smallest(document, seed, line, compare), seed)
+    print(f"{arguments.count} files, {classes.total()} disagreements")
+    for line, count in classes.most_common():
+        print(f"  {count} {line}")
+    features = sorted({feature for pair in pairs["sound"] | pairs["faulty"] for feature in pair})
+    for group, seen in pairs.items():
+        counts = {status: count for (name, status), count in statuses.most_common() if name == group}
+        undecided = counts.get("undecided", 0) / max(1, sum(counts.values()))
+        missing = [" + ".join(pair) for pair in combinations(features, 2) if pair not in seen]
+        print(f"{group}: {counts}, {undecided:.1%} undecided")
+        print(f"  {len(missing)} pairs of {len(features)} features are missing: {', '.join(missing[:12])}")
+    return 1 if classes else 0
+
+
+if __name__ == "__main__":
+    sys.exit(run(parser_of(__doc__).parse_args(), lambda document, _, report: disagreements(document, report)))

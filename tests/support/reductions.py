@@ -1,0 +1,40 @@
+"""Forces the reductions that momlint otherwise applies only to large topologies."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+
+_BRIDGED = "momlint.analysers.bridged"
+#: Each threshold above which a check takes a faster way, with the value that makes a small file take that way.
+#: A limit at which a check gives up is not a threshold.
+THRESHOLDS = {
+    f"{_BRIDGED}.deliveries.confirming.FEW_PUBLISHERS": 0,
+    f"{_BRIDGED}.deliveries.requirement_findings.REDUCE_FROM": 0,
+    f"{_BRIDGED}.deliveries.undelivered.UNREDUCED_UP_TO": 0,
+    f"{_BRIDGED}.failure_search.screening.MANY_ALIKE": 2,
+    f"{_BRIDGED}.failure_search.suspects.FEW_FAILURES": 0,
+    f"{_BRIDGED}.fault_tolerance.outages._WIDE": 0,
+    f"{_BRIDGED}.fault_tolerance.resilience.SHARE_FROM": 0,
+    f"{_BRIDGED}.fault_tolerance.survival.PRUNE_FROM": 0,
+    f"{_BRIDGED}.fault_tolerance.survival.SAMPLE_FROM": 0,
+    f"{_BRIDGED}.fault_tolerance.survival.SAMPLE_SHARE": 1,
+    f"{_BRIDGED}.loops.traffic.LOCAL_FROM": 0,
+    f"{_BRIDGED}.matching.automata.FEW_FLOATING": 0,
+    f"{_BRIDGED}.propagation.outcomes.REDUCE_FROM": 0,
+    f"{_BRIDGED}.propagation.probing.PROBE_FROM": 0,
+    f"{_BRIDGED}.propagation.reduction.WITNESS_ORIGINS": 0,
+    f"{_BRIDGED}.requirement_keys.SKIP_FROM": 0,
+    f"{_BRIDGED}.search.classes._FEW": 0,
+    f"{_BRIDGED}.search.following._FEW": 0,
+    f"{_BRIDGED}.search.scope.FEW": 0,
+}
+
+
+@contextmanager
+def forced_reductions() -> Iterator[None]:
+    """Lower every threshold. A threshold that has moved or gone raises `AttributeError`."""
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in THRESHOLDS.items():
+            patch.setattr(name, value)
+        yield
