@@ -352,8 +352,13 @@ class Scenario:
             if not (reference.declares_publishers or subscriber.is_local):
                 publishers = [publisher for publisher in publishers if publisher.home != subscriber.home]
             messages = [(publisher, topic) for publisher in publishers for topic in reference.messages[publisher]]
-            if not any(self.arrivals(publisher, subscriber, topic) for publisher, topic in messages):
+            # One message must arrive under every pick and order.
+            if not any(self._delivers(Requirement(publisher, subscriber, topic)) for publisher, topic in messages):
                 yield Fault("loss", subscriber.key, broker=subscriber.home)
+
+    def _delivers(self, requirement):
+        runs = self.runs(requirement.publisher, requirement.topic)
+        return all(self._received(requirement, run) for run in runs if not run.deprives)
 
     def _violations(self, requirement):
         """Yield the kinds of fault of one requirement."""
@@ -364,8 +369,7 @@ class Scenario:
         if self.failed and destination not in self.network.reachable(source):
             yield from self._cut(requirement, source, destination)
             return
-        runs = [run for run in self.runs(requirement.publisher, requirement.topic) if not run.deprives]
-        if not all(self._received(requirement, run) for run in runs):
+        if not self._delivers(requirement):
             yield requirement.loss
         if self._exceeds_budget(requirement):
             yield "budget"

@@ -68,7 +68,7 @@ def is_undecided(report):
 
 def entry_states(document, report):
     """Return the states of each entry of ``topics``. An entry has a further state for each overlap."""
-    if "topics" not in document:
+    if not document.get("topics"):
         return {}
     first_line = text_of(document).splitlines().index("topics:") + 2
     keys = dict(enumerate(document["topics"], first_line))

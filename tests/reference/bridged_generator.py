@@ -361,10 +361,10 @@ def _local_subscription(document, rng):
 
 
 def _any_entry(document, rng):
-    """Return an entry of ``topics``, after adding one if there is none."""
-    if not document.get("topics"):
+    """Return an entry of ``topics`` that has publishers, after adding one if there is none."""
+    if not any("publishers" in entry for entry in document.get("topics", {}).values()):
         _entry(document, rng)
-    return rng.choice([*document["topics"].values()])
+    return rng.choice([entry for entry in document["topics"].values() if "publishers" in entry])
 
 
 def _never(document, rng):

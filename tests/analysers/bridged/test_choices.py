@@ -1,4 +1,7 @@
-"""Choices at run time in topology files, compared with an oracle that enumerates every way of choosing."""
+"""Choices at run time in topology files.
+
+An oracle enumerates the picks for `durable` and for certificates, which the reference does not define.
+"""
 
 from __future__ import annotations
 
@@ -77,8 +80,8 @@ def random_links(rng: random.Random, brokers: Sequence[str]) -> list[Json]:
     return links
 
 
-def ways(links: Sequence[Json], *, for_delivery: bool) -> Iterator[list[Json]]:
-    """Yield the links that get the message under each way of choosing."""
+def ways(links: Sequence[Json]) -> Iterator[list[Json]]:
+    """Yield the links that get the message under each way of choosing. A fallback deprives no other link."""
     groups: dict[object, list[Json]] = defaultdict(list)
     for entry in links:
         groups[(entry["from"], entry["choice"]["group"]) if "choice" in entry else entry["id"]].append(entry)
@@ -86,8 +89,7 @@ def ways(links: Sequence[Json], *, for_delivery: bool) -> Iterator[list[Json]]:
     for members in groups.values():
         regular = [entry for entry in members if not entry.get("choice", {}).get("fallback")]
         alternatives: dict[str, list[Json]] = defaultdict(list)
-        candidates = regular if regular and for_delivery else members
-        for entry in candidates:
+        for entry in regular or members:
             alternatives[entry.get("choice", {}).get("alternative", entry["id"])].append(entry)
             if entry.get("choice", {}).get("optional"):
                 alternatives["none"] = []
@@ -111,24 +113,12 @@ def distances(links: Sequence[Json], topic: str, source: str) -> dict[str, int]:
 
 def worst_distance(links: Sequence[Json], topic: str, source: str, target: str, lost: Json | None = None) -> float:
     """Return the most hops that any way of choosing needs. The link `lost` takes messages and loses them."""
-    kept = ([entry for entry in way if entry is not lost] for way in ways(links, for_delivery=True))
+    kept = ([entry for entry in way if entry is not lost] for way in ways(links))
     return max(distances(way, topic, source).get(target, float("inf")) for way in kept)
 
 
-def copies(links: Sequence[Json], broker: str, target: str) -> int:
-    return (broker == target) + sum(copies(links, entry["to"], target) for entry in links if entry["from"] == broker)
-
-
-def loops(links: Sequence[Json], topic: str, source: str) -> bool:
-    return any(
-        entry["from"] in distances(way, topic, source) and entry["from"] in distances(way, topic, entry["to"])
-        for way in ways(links, for_delivery=False)
-        for entry in forwarding(way, topic)
-    )
-
-
 def compare_requirement(seed: int, seen: Counter[str]) -> Json:
-    """Assert that `check` and certificates agree with the oracle on a random requirement, and return the topology."""
+    """Assert that `durable` and certificates agree with the oracle on a random requirement, and return the topology."""
     rng = random.Random(f"choices {seed}")
     brokers = [f"b{number}" for number in range(rng.randint(3, 5))]
     links, source, target = random_links(rng, brokers), brokers[0], brokers[-1]
@@ -139,29 +129,14 @@ def compare_requirement(seed: int, seen: Counter[str]) -> Json:
         topics={topic: {**entry, "durable": True} for topic in TOPICS},
         failures={"colours": {"normal": [], "cut": [cut["id"]]}},
     )
-    left = [entry for entry in links if entry is not cut]
-    is_connected = target in distances([{"from": entry["from"], "to": entry["to"]} for entry in left], "", source)
     normal = {topic: worst_distance(links, topic, source, target) for topic in TOPICS}
-    hops = [*normal.values(), *(worst_distance(left, topic, source, target) for topic in TOPICS if is_connected)]
-    possible = [(topic, way) for topic in TOPICS for way in ways(links, for_delivery=False)]
-    expected = {
-        "MOM503": not is_connected,
-        "MOM803": float("inf") in hops,
-        "MOM602": any(limit < count < float("inf") for count in hops),
-        "MOM819": any(forbidden in distances(way, topic, source) for topic, way in possible),
-        "MOM801": any(loops(links, topic, source) for topic in TOPICS),
-        "MOM820": any(
-            normal[topic] < worst_distance(links, topic, source, target, entry) == float("inf")
-            for topic, entry in product(TOPICS, links)
-            if not entry["durable"]
-        ),
-    }
+    is_lost_in_outage = any(
+        normal[topic] < worst_distance(links, topic, source, target, entry) == float("inf")
+        for topic, entry in product(TOPICS, links)
+        if not entry["durable"]
+    )
     codes = codes_of(document, engine="smt")
-    if expected["MOM801"]:
-        codes.discard("MOM804")
-    else:
-        expected["MOM804"] = any(copies(forwarding(way, topic), source, target) > 1 for topic, way in possible)
-    assert codes == {code for code, is_expected in expected.items() if is_expected}, seed
+    assert (codes & {"MOM820", "MOM902"}) == ({"MOM820"} if is_lost_in_outage else set()), seed
     relay = relay_from(Path("t.yaml").read_text())
     every_path = [*all_paths(links, source, [])]
     for topic, paths in product(TOPICS, (delivering_paths(relay, 100), dict.fromkeys(TOPICS, every_path))):
@@ -170,7 +145,7 @@ def compare_requirement(seed: int, seen: Counter[str]) -> Json:
         else:
             with pytest.raises(Unproved):
                 check_deliveries(relay, {topic: paths[topic]})
-    seen.update(f"{code} {is_expected}" for code, is_expected in expected.items())
+    seen.update("certified" if hops <= limit else "refused" for hops in normal.values())
     return document
 
 
@@ -183,33 +158,13 @@ def all_paths(links: Sequence[Json], broker: str, path: list[int]) -> Iterator[l
 
 @pytest.mark.slow
 @pytest.mark.parametrize("block", range(40 if ALL else 2))
-def test_requirements_agree_with_the_oracle(block, monkeypatch):
+def test_outages_and_certificates_agree_with_the_oracle(block, monkeypatch):
     monkeypatch.setattr(survival, "PRUNE_FROM", 0 if block % 2 else survival.PRUNE_FROM)
     seen: Counter[str] = Counter()
     for seed in range(block * A_BLOCK, (block + 1) * A_BLOCK):
         compare_requirement(seed, seen)
-    assert seen["MOM803 True"]
-    assert seen["MOM803 False"]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("block", range(20 if ALL else 1))
-def test_subscriptions_and_tolerated_failures_agree_with_the_oracle(block):
-    for seed in range(block * A_BLOCK, (block + 1) * A_BLOCK):
-        rng = random.Random(f"subscriptions {seed}")
-        brokers = [f"b{number}" for number in range(rng.randint(3, 5))]
-        links, source, target = random_links(rng, brokers), brokers[0], brokers[-1]
-        delivers = worst_distance(links, "t/a", source, target) < float("inf")
-        remaining = ([entry for entry in links if entry is not cut] for cut in links)
-        survives = all(worst_distance(left, "t/a", source, target) < float("inf") for left in remaining)
-        declarations: list[Json] = [
-            {"publications": [{"at": source, "filter": "t/a"}], "subscriptions": [{"at": target, "filter": "t/a"}]},
-            {"topics": {"t/a": {"publishers": [source], "subscribers": [target]}}},
-        ]
-        for sections in declarations:
-            codes = codes_of(topology(links, **sections, failures={"tolerate": {"links": 1}}), engine="smt")
-            assert "MOM902" not in codes
-            assert ("MOM803" not in codes, "MOM502" in codes) == (delivers, delivers and not survives), seed
+    assert seen["certified"]
+    assert seen["refused"]
 
 
 @pytest.mark.slow

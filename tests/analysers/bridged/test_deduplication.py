@@ -2,21 +2,9 @@
 
 from __future__ import annotations
 
-import json
-import random
-from collections import Counter
-
-import pytest
-
 import momlint
-from momlint.analysers.bridged.choices.guarantees import uncertain_spots
-from momlint.analysers.bridged.model.form import relay_of
 from momlint.findings import Report
 from momlint.findings.verdict import Status
-from momlint.tools.flow.message import TracedMessage
-from tests.analysers.bridged.arrival_orders import directions, random_network, walk
-from tests.analysers.bridged.engines import topology_of
-from tests.support.budget import examples
 
 DIAMOND = """\
 momlint: 1
@@ -90,72 +78,3 @@ def test_a_copy_that_is_always_dropped_meets_no_hop_budget() -> None:
 def test_a_first_copy_at_its_hop_limit_loses_the_message() -> None:
     assert "drops the copy from `a`" in messages(momlint.check_text(DETOUR, "t.yaml"))["MOM803"]
     assert momlint.check_text(DETOUR.replace("hops: 2", "hops: 3"), "t.yaml").verdict.status is Status.PROVED
-
-
-@pytest.mark.slow
-def test_the_search_agrees_with_the_walker_at_every_broker() -> None:
-    kinds: Counter[str] = Counter()
-    for seed in range(examples(2000)):
-        document = random_network(random.Random(seed))
-        walked, message = walk(document), TracedMessage(relay_of(topology_of(json.dumps(document))), 0, "news")
-        copies = Counter("a")
-        for delivery in message.deliveries():
-            copies[delivery.broker] += delivery.copies or 2
-        uncertain = {message.relay.names[spot[0]] for spot in uncertain_spots(message.relay, message.topic_class)}
-        assert (message.loops, set(copies)) == (walked.loops, walked.sometimes), seed
-        assert set(copies) - uncertain == walked.always, seed
-        if not walked.loops:
-            assert {broker for broker, count in copies.items() if count > 1} == walked.twice, seed
-        kinds.update(loop=walked.loops, duplicate=bool(walked.twice), race=walked.always != walked.sometimes)
-    assert all(kinds.values())
-
-
-@pytest.fixture(params=["whole", "reduced"])
-def reductions(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    if request.param == "reduced":
-        for name in ("propagation.outcomes.REDUCE_FROM", "fault_tolerance.survival.PRUNE_FROM", "search.scope.FEW"):
-            monkeypatch.setattr(f"momlint.analysers.bridged.{name}", 0)
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("reductions")
-def test_the_findings_agree_with_the_walker() -> None:
-    for seed in range(examples(1000)):
-        rng = random.Random(seed)
-        document = random_network(rng)
-        walked = walk(document)
-        other, *subscribers = rng.sample([*document["brokers"]][1:], len(document["brokers"]) - 1)
-        topic = {"publishers": ["a"], "subscribers": subscribers} | ({"never": [other]} if seed % 2 else {})
-        found = messages(momlint.check_text(json.dumps(document | {"topics": {"news": topic}}), "t.yaml"))
-        expected = {
-            "MOM801": walked.loops,
-            "MOM803": not walked.always.issuperset(subscribers),
-            "MOM819": "never" in topic and other in walked.sometimes,
-            "MOM901": False,
-            "MOM902": False,
-        }
-        if not walked.loops:
-            expected["MOM804"] = not walked.twice.isdisjoint(subscribers)
-        assert {code: code in found for code in expected} == expected, seed
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("reductions")
-def test_tolerated_failures_agree_with_the_walker() -> None:
-    """Take only the networks in which the failure of a broker leaves a delivery to the order of arrival."""
-    rng, checked = random.Random(0), 0
-    while checked < examples(40):
-        document = random_network(rng)
-        failed = rng.choice([*document["brokers"]][1:])
-        working = [link for link in document["links"] if failed not in directions(link)[0]]
-        after = walk(document | {"links": working})
-        if after.always == after.sometimes or not (after.sometimes - after.always) & walk(document).always:
-            continue
-        checked += 1
-        document["failures"] = {"tolerate": {"brokers": 1, "among": [failed]}}
-        for subscriber in sorted(walk(document).always - {"a", failed}):
-            document["topics"] = {"news": {"publishers": ["a"], "subscribers": [subscriber]}}
-            if checked % 2:  # This turns the subscription into a requirement.
-                document["topics"]["local"] = {"publishers": ["a"], "subscribers": ["a"], "max_hops": 1}
-            codes = messages(momlint.check_text(json.dumps(document), "t.yaml")).keys() & {"MOM502", "MOM901", "MOM902"}
-            assert codes == (set() if subscriber in after.always else {"MOM502"}), json.dumps(document)

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import json
-import random
-from collections import Counter
-from itertools import permutations
 from pathlib import Path
 
 import pytest
@@ -13,7 +9,6 @@ import pytest
 import momlint
 from momlint.findings import Report, Severity
 from momlint.findings.verdict import Status
-from tests.support.budget import examples
 
 RING = """\
 momlint: 1
@@ -26,8 +21,6 @@ links:
 topics:
   news: {publishers: [a], subscribers: [a, b, c]}
 """
-#: The walker calls a message endless once it has made this many copies.
-MOST_COPIES = 2_000
 
 
 def ring(guard: str = "{}", drops: str = "false") -> str:
@@ -85,45 +78,3 @@ def test_a_cycle_in_broker_configuration_is_a_warning_until_it_is_hidden(tmp_pat
     assert (found(shown), shown.verdict.status) == ([("MOM802", Severity.WARNING)], Status.NOT_PROVED)
     assert hidden.verdict.status is Status.PROVED
     assert "accepted-cycles" in assumed(hidden)
-
-
-def walk(links: list[tuple[str, str]], dropping: set[str], rng: random.Random) -> Counter[str] | None:
-    """Deliver a message from `a` in a random order. Return the copies at each broker, or None if it never stops."""
-    copies: Counter[str] = Counter()
-    in_flight = ["a"]
-    while in_flight:
-        broker = in_flight.pop(rng.randrange(len(in_flight)))
-        if copies[broker] and broker in dropping:
-            continue
-        copies[broker] += 1
-        in_flight += [head for tail, head in links if tail == broker]
-        if copies.total() > MOST_COPIES:
-            return None
-    return copies
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("engine", ["auto", "smt"])
-def test_the_walker_agrees_on_loops_and_duplicates(engine: str) -> None:
-    outcomes = set()
-    for seed in range(examples(400)):
-        rng = random.Random(seed)
-        brokers = "abcde"[: rng.randint(3, 5)]
-        links = [("a", "b"), *(pair for pair in permutations(brokers, 2) if pair != ("a", "b") and rng.random() < 0.35)]
-        dropping = {broker for broker in brokers if rng.random() < 0.65}
-        document = {
-            "momlint": 1,
-            "brokers": list(brokers),
-            "routing": {"protocol": "relay"},
-            "links": [{"from": tail, "to": head, "deduplicated": head in dropping} for tail, head in links],
-            "publications": [{"at": "a", "filter": "news"}],
-        }
-        report = momlint.check_text(json.dumps(document), "t.yaml", engine=engine)
-        codes = {finding.code for finding in report.findings} & {"MOM801", "MOM804", "MOM901", "MOM902"}
-        copies = walk(links, dropping, rng)
-        if copies is None:
-            assert codes - {"MOM804"} == {"MOM801"}, seed
-        else:
-            assert codes == ({"MOM804"} if max(copies.values()) > 1 else set()), seed
-        outcomes.add(min(codes, default=""))
-    assert outcomes == {"", "MOM801", "MOM804"}
