@@ -3,6 +3,8 @@
 import json
 from contextlib import nullcontext
 
+import pytest
+
 import momlint
 from tests.reference.bridged import WARNINGS, faults_of
 from tests.support.reductions import forced_reductions
@@ -50,8 +52,14 @@ def text_of(document):
 
 
 def check(document, *, reduced=False):
-    with forced_reductions() if reduced else nullcontext():
+    """Check a file. Skip the search for a correction, which takes half of the time and decides no verdict."""
+    with forced_reductions() if reduced else nullcontext(), pytest.MonkeyPatch.context() as patch:
+        patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
         return momlint.check_text(text_of(document), "topology.yaml")
+
+
+def advice_of(report):
+    return {finding.code for finding in report.findings if finding.code in ADVICE and finding.severity == "warning"}
 
 
 def kinds_of(finding):
@@ -84,22 +92,18 @@ def disagreements(document, report):
     faults = [*faults_of(document)]
     expected, reported = {fault.kind for fault in faults}, reported_kinds(report)
     lines = [f"failure: {failure}" for failure in report.failures]
-    has_advice = False
+    has_advice = bool(advice_of(report))
     for finding in report.findings:
         name = f"{finding.code} {finding.severity.value}"
         if kinds_of(finding):
             lines += [] if kinds_of(finding) & expected else [f"false {name}"]
-        elif finding.code in ADVICE and finding.severity.value == "warning":
-            has_advice = True
-        elif finding.severity.value != "note" and finding.code != UNDECIDED:
+        elif finding.severity != "note" and finding.code not in (*advice_of(report), UNDECIDED):
             lines.append(f"unexpected {name}")
     is_proved = report.verdict.status is momlint.Status.PROVED
     if is_proved and faults:
         return [f"false proof: {' and '.join(sorted(expected))}"]
     if not is_undecided(report):
-        lines += [
-            f"missed {kind}" for kind in sorted(_due(faults) - reported) if not HIDDEN_BY.get(kind, set()) & reported
-        ]
+        lines += [f"missed {kind}" for kind in sorted(expected - reported) if not HIDDEN_BY.get(kind, set()) & reported]
         if not (is_proved or faults or has_advice or lines):
             lines.append(f"sound file is {report.verdict.status.value}")
     for key, states in entry_states(document, report).items():
@@ -107,11 +111,6 @@ def disagreements(document, report):
             {fault.kind for fault in faults if fault.entry == key}, states, bool(faults) or has_advice
         )
     return [*dict.fromkeys(lines)]
-
-
-def _due(faults):
-    """Return the kinds of fault that need a finding."""
-    return {fault.kind for fault in faults}
 
 
 def _entry_disagreements(kinds, states, may_be_doubted):

@@ -549,9 +549,11 @@ def generate(seed):
         return document
     rng = random.Random(f"faulty {seed}")
     # An edit of the network could rename a connection that a colour names.
-    edits = [edit for edit, _ in NETWORK_EDITS if edit is not _connection] + [_remove_link] * 2
+    edits = [edit for edit, _ in NETWORK_EDITS if edit is not _connection]
+    # Most edits lose a message, so the edits that cause other faults get more weight.
+    edits += [_remove_link] * 2 + [_further_link] * 8 + [_parallel_link] * 3
     if Reference(document).declares_publishers:
-        edits += [edit for edit, _ in CLIENT_EDITS * 2 + FAILURE_EDITS * 3]
+        edits += [edit for edit, _ in CLIENT_EDITS * 2 + FAILURE_EDITS * 2] + [_hop_budget, _latency_budget] * 5
     else:
         edits += [_subscription] * 10
     while True:

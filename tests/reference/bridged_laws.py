@@ -1,0 +1,237 @@
+"""Tests the laws of the language on a series of random bridged files.
+
+    python -m tests.reference.bridged_laws FIRST COUNT [--law NAME] [--shrink]
+
+A law compares answers of momlint with each other, so it also catches a mistake that the reference shares. Each law is
+a function of a file, its seed and its report. It returns a line for each violation, or None if it says nothing about
+that file.
+"""
+
+import copy
+import random
+import re
+import sys
+from collections import Counter
+
+from tests.reference.bridged import Reference, as_list
+from tests.reference.bridged_agreement import agreement
+from tests.reference.bridged_comparison import advice_of, check, entry_states, is_undecided, reported_kinds
+from tests.reference.bridged_generator import CLIENT_FILTERS, spelt
+from tests.reference.bridged_series import is_reduced, parser_of, run
+
+#: The kinds of fault that no further requirement may remove. A loss may turn into another kind of loss.
+LASTING = {
+    "loss": {"loss", "partial-loss", "cut", "core-cut"},
+    "loop": {"loop"},
+    "duplicate": {"duplicate", "loop"},
+    "leak": {"leak"},
+}
+#: Other names. The brokers change their alphabetical order.
+NAMES = {"hub1": "zinc", "hub2": "tin", "hub3": "iron", "edge1": "lead", "edge2": "gold", "edge3": "brass"}
+LEVELS = {"a": "w", "b": "d", "p": "c", "q": "m", "x": "k", "y": "e"}
+
+
+def _verdict_change(before, after):
+    """Describe how the verdicts of two files with one meaning differ. Advice on unused parts may differ."""
+    if is_undecided(before) or is_undecided(after):
+        return []
+    is_sound = [not reported_kinds(report) for report in (before, after)]
+    is_proved = [report.verdict.status == "proved" for report in (before, after)]
+    if is_sound[0] != is_sound[1] or (is_proved[0] != is_proved[1] and advice_of(before) == advice_of(after)):
+        return [f"{before.verdict.status.value} becomes {after.verdict.status.value}"]
+    return []
+
+
+def _without_renaming(document):
+    """Remove what renames topics. An entry requires a name to stay, and a subscription does not."""
+    document = copy.deepcopy(document)
+    owners = [*document["brokers"].values(), *document.get("topics", {}).values()]
+    owners += [item for link in document["links"] for item in link.get("topics", ())]
+    for owner in owners:
+        for key in ("prefix", "arrives_as", "add", "strip", "to", "to_syntax"):
+            owner.pop(key, None)
+    return document
+
+
+def _as_lists(document, rng):
+    """Move some publishers and subscribers from the entries to the lists."""
+    reference, moved = Reference(document), copy.deepcopy(document)
+    # Only an entry is an exception to another entry's `never`.
+    forbidding = [reference.filter_of(key) for key in reference.entries if reference.forbidden_by(key)]
+    secrets = [topic for topic in reference.topics if any(pattern.matches(topic) for pattern in forbidding)]
+    for key, entry in reference.entries.items():
+        if entry.keys() - {"topic", "publishers", "subscribers"} or any(map(reference.filter_of(key).matches, secrets)):
+            continue
+        roles = rng.choice(
+            [["publishers"], ["subscribers"], ["publishers", "subscribers"], ["publishers", "subscribers"]]
+        )
+        for role, section in (("publishers", "publications"), ("subscribers", "subscriptions")):
+            if role not in roles:
+                continue
+            for broker in moved["topics"][key].pop(role, ()):
+                item = {"at": broker, "filter": entry.get("topic", key)}
+                if item not in moved.setdefault(section, []):
+                    moved[section].append(item)
+        if not moved["topics"][key].keys() - {"topic"}:
+            del moved["topics"][key]
+    return moved
+
+
+def _as_entries(document):
+    """Write each item of the lists as an entry, unless a key or a `never` tells the two apart."""
+    moved, reference = copy.deepcopy(document), Reference(document)
+    if not reference.declares_publishers or any(map(reference.forbidden_by, reference.entries)):
+        return moved
+    for role, section in (("publishers", "publications"), ("subscribers", "subscriptions")):
+        for item in document.get(section, ()):
+            if item.keys() == {"at", "filter"}:
+                moved[section].remove(item)
+                topics = moved.setdefault("topics", {})
+                topics[f"listed{len(topics)}"] = {"topic": item["filter"], role: [item["at"]]}
+        if not moved.get(section):
+            moved.pop(section, None)
+    return moved
+
+
+def spelling(document, seed, report):
+    """One promise gets one verdict, as entries, as lists, or as a mixture."""
+    plain = _without_renaming(document)
+    spellings = {"lists": _as_lists(plain, random.Random(seed)), "entries": _as_entries(plain)}
+    spellings = {name: other for name, other in spellings.items() if other != plain}
+    if not spellings:
+        return None
+    before = report if plain == document else check(plain, reduced=is_reduced(seed))
+    name = random.Random(seed).choice([*spellings])
+    after = check(spellings[name], reduced=is_reduced(seed))
+    return [f"as {name}, {change}" for change in _verdict_change(before, after)]
+
+
+def _with_more(document, rng):
+    """Return a copy that asks for more, and the name of the addition."""
+    more = copy.deepcopy(document)
+    entries = [entry for entry in more.get("topics", {}).values() if "publishers" in entry and "subscribers" in entry]
+    broker = rng.choice([*more["brokers"]])
+    additions = ["publication", "colour", "tolerate"] + ["wider publication"] * ("publications" in more)
+    addition = rng.choice(additions + ["budget"] * any("max_hops" not in entry for entry in entries))
+    if addition == "publication":
+        more.setdefault("publications", []).append({"at": broker, "filter": spelt(more, rng.choice(CLIENT_FILTERS))})
+    elif addition == "wider publication":
+        item = rng.choice(more["publications"])
+        item["filter"] = spelt(more, "#", item.get("syntax"))
+    elif addition == "budget":
+        rng.choice([entry for entry in entries if "max_hops" not in entry])["max_hops"] = rng.randint(1, 5)
+    else:
+        failures = more.setdefault("failures", {})
+        # A further `tolerate` can bring a colour under `unprotected`.
+        if addition == "colour" or failures.keys() >= {"colours", "unprotected"}:
+            addition = "colour"
+            failures.setdefault("colours", {})["further"] = [rng.choice([broker, rng.choice(more["links"])["id"]])]
+        else:
+            failures["tolerate"] = [*as_list(failures.get("tolerate", [])), rng.choice([{"links": 1}, {"brokers": 1}])]
+    return more, addition
+
+
+def more_never_helps(document, seed, report):
+    """A further or wider publication, a budget, a colour or a tolerated failure removes no fault."""
+    kinds = reported_kinds(report)
+    if not (kinds and Reference(document).declares_publishers):
+        return None
+    more, addition = _with_more(document, random.Random(seed))
+    # A subscription that gets nothing asks for a publication, so one may help it.
+    if "publication" in addition and any(Reference(document).normal.unserved_subscriptions()):
+        return None
+    after = check(more, reduced=is_reduced(seed))
+    if is_undecided(after):
+        return []
+    removed = [kind for kind, alike in LASTING.items() if not alike & reported_kinds(after)]
+    return [f"a {addition} removes a {kind}" for kind in removed if kinds & (LASTING[kind] - {"loop"} | {kind})]
+
+
+def _renamed(value):
+    if isinstance(value, dict):
+        return {_renamed(key): _renamed(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [*map(_renamed, value)]
+    if isinstance(value, str):
+        return re.sub(r"\w+", lambda word: (NAMES | LEVELS).get(word[0], word[0]), value)
+    return value
+
+
+def _shuffled(items, rng):
+    if isinstance(items, dict):
+        return dict(_shuffled([*items.items()], rng))
+    return rng.sample(items, len(items))
+
+
+def irrelevance(document, seed, report):
+    """Other names, another order, an unrelated entry and a colour without failures change no verdict."""
+    rng, other, reference = random.Random(seed), _renamed(document), Reference(document)
+    sections = ["brokers", "topics", "publications", "subscriptions", "groups"]
+    # `once` gives the order of the links a meaning.
+    if not any(guard.get("once") for guard in reference.normal.network.guards.values()):
+        sections.append("links")
+    for section in sections:
+        if section in other:
+            other[section] = _shuffled(other[section], rng)
+    if rng.random() < 0.5:
+        other.setdefault("failures", {}).setdefault("colours", {})["green"] = []
+    filters = [client.filter for client in reference.publishers + reference.subscribers]
+    if reference.declares_publishers and not any(pattern.matches("unrelated") for pattern in filters):
+        other["brokers"] |= {"sender": {}, "receiver": {}}
+        for name in ("wire", "radio"):
+            other["links"].append({"id": name, "from": "sender", "to": "receiver", "deduplicated": True})
+        for name in ("sender", "receiver"):
+            other["brokers"][name]["guard"] = {"once": False}
+        entry = {"publishers": ["sender"], "subscribers": ["receiver"]} | rng.choice([{}, {"max_hops": 1}])
+        other.setdefault("topics", {})["unrelated"] = entry
+    return _verdict_change(report, check(other, reduced=is_reduced(seed)))
+
+
+def size(document, seed, report):
+    """The findings are the same with the reductions on and off."""
+    reports = [report, check(document, reduced=not is_reduced(seed))]
+    plain, reduced = reports[::-1] if is_reduced(seed) else reports
+    before, after = (
+        {f"{finding.code} {finding.severity.value}" for finding in answer.findings} for answer in (plain, reduced)
+    )
+    lines = [f"the reductions remove {name}" for name in sorted(before - after)]
+    lines += [f"the reductions add {name}" for name in sorted(after - before)]
+    if not lines and entry_states(document, plain) != entry_states(document, reduced):
+        lines.append("the reductions change the state of an entry")
+    if not lines and plain.verdict.status != reduced.verdict.status:
+        lines.append("the reductions change the verdict")
+    return lines
+
+
+def no_silent_doubt(document, seed, report):
+    """Every verdict that is no proof has a finding that says why."""
+    has_reason = any(finding.severity != "note" or finding.code == "MOM816" for finding in report.findings)
+    if has_reason or report.verdict.status in ("proved", "nothing-to-prove"):
+        return []
+    return [f"{report.verdict.status.value} without a finding"]
+
+
+LAWS = {law.__name__: law for law in (spelling, more_never_helps, irrelevance, size, agreement, no_silent_doubt)}
+
+
+def main():
+    parser = parser_of(__doc__)
+    parser.add_argument("--law", action="append", choices=LAWS, help="test only this law")
+    arguments, tested = parser.parse_args(), Counter()
+
+    def violations(document, seed, report):
+        lines = []
+        for name in arguments.law or LAWS:
+            found = LAWS[name](document, seed, report)
+            tested[name, seed] = found is not None
+            lines += [f"{name}: {line}" for line in found or ()]
+        return lines
+
+    code = run(arguments, violations)
+    for name in arguments.law or LAWS:
+        print(f"{name} applied to {sum(count for (law, _), count in tested.items() if law == name)} files")
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
