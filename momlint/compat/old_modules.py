@@ -11,6 +11,7 @@ MOVED_MODULES = {
     "momlint.analysers.bridged.branches": "momlint.analysers.bridged.fault_tolerance.branches",
     "momlint.analysers.bridged.causes": "momlint.analysers.bridged.loops.causes",
     "momlint.analysers.bridged.certificate.records": "momlint.certificates.bridged",
+    "momlint.analysers.bridged.choices.rivals": "momlint.analysers.bridged.search.rivals",
     "momlint.analysers.bridged.classes": "momlint.analysers.bridged.search.classes",
     "momlint.analysers.bridged.coverage": "momlint.analysers.bridged.propagation.coverage",
     "momlint.analysers.bridged.cross_check": "momlint.analysers.bridged.solver.cross_check",

@@ -10,7 +10,6 @@ from typing import Literal, NamedTuple
 
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert, uncertain_spots
-from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
 from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.matching.patterns import whole
 from momlint.analysers.bridged.model.delays import has_times
@@ -87,9 +86,7 @@ class TracedMessage:
         self.relay = replace(relay, published=(publication,))
         self.classes = Classes(self.relay)
         (self.topic_class,) = self.classes.of(origin)
-        self.outcome = without_exclusive_copies(
-            self.relay, self.topic_class, compute_outcome(self.relay, self.topic_class)
-        )
+        self.outcome = compute_outcome(self.relay, self.topic_class)
         self.start = Copy.published_at(origin)
         self.loops = bool(self.outcome.cycles or self.outcome.growth)
 

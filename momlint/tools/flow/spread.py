@@ -15,7 +15,6 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.guarantees import uncertain_spots
-from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Item, Pattern, Tokens, whole
 from momlint.analysers.bridged.model.client_rights import TopicRights
 from momlint.analysers.bridged.model.form import Need, Relay
@@ -94,7 +93,7 @@ def spreads(classes: Classes, origin: int, names: Sequence[str], prefix: Tokens 
     """Partition the topics with a prefix by their deliveries from `origin`. Raise `TooLarge`."""
     relay = classes.relay
     for topic_class in classes_with(classes, origin, prefix):
-        outcome = without_exclusive_copies(relay, topic_class, compute_outcome(relay, topic_class))
+        outcome = compute_outcome(relay, topic_class)
         copies: dict[str, dict[Rewritten, float]] = {names[origin]: {Rewritten(): 1}}
         for (broker, topic), count in (*outcome.arrivals.items(), *((spot, math.inf) for spot in outcome.endless)):
             at_broker = copies.setdefault(names[broker], {})

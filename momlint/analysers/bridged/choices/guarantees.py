@@ -11,10 +11,9 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 
 from momlint.analysers.bridged.choices.certainty import Certainty, Diversion, meets_fork
-from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.search.arrivals import Arrivals, members_of
-from momlint.analysers.bridged.search.orders import Order, Orders
+from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.analysers.bridged.search.topic_class import TopicClass
@@ -39,15 +38,11 @@ class Guarantees:
             self._find_lost_races()
 
     def _find_lost_races(self) -> None:
-        """Fill `_raced`. Raises `TooLarge`, also for an order that may need two alternatives of one fork."""
+        """Fill `_raced`. Raises `TooLarge`."""
         for origin, state in self._states.items():
             for target in members_of(self._certainty.reached(state)):
-                order = self._arrivals.orders_from(origin).missing(self._targets[target])
-                if order is None:
-                    continue
-                if self._relay.has_choices and _has_rivals(self._relay, order):
-                    raise TooLarge
-                self._raced[origin] |= 1 << target
+                if self._arrivals.orders_from(origin).missing(self._targets[target]) is not None:
+                    self._raced[origin] |= 1 << target
 
     def origins(self, limit: int | None = None) -> dict[int, int]:
         """Return the set of origins that are certain to reach each target, within `limit` hops if there is one."""
@@ -87,18 +82,9 @@ class Guarantees:
         return self._certainty.diversion(self._states[origin], target, path)
 
 
-def _has_rivals(relay: Relay, order: Order) -> bool:
-    """Return whether an order has copies on two alternatives of one choice."""
-    choices = {relay.arcs[arrival[1].arc].choice for arrival in order.values() if arrival is not None}
-    return any(choice.excludes(other) for choice in choices if choice is not None for other in choices)
-
-
 def _lost_race(relay: Relay, orders: Orders, spots: Sequence[Spot]) -> Diversion:
-    """Describe the dropped copy without which a message misses some spots. Raises `TooLarge` if it finds none."""
-    order = orders.missing(spots)
-    drop = None if order is None else orders.cause(order, spots)
-    if drop is None:
-        raise TooLarge
+    """Describe the dropped copy without which a message misses some spots."""
+    drop = orders.cause(spots)
     arc = relay.arcs[drop.dropped.arc]
     broker, sender = relay.names[arc.head], relay.names[arc.tail]
     if orders.shortest_path(spots) is None:

@@ -75,7 +75,7 @@ class AnchorTrials:
         if self.left <= 0:
             raise TooLarge
         try:
-            result = compute_outcome(relay, topic_class, most_states=min(self.left, _MAX_AT_ONCE))
+            result = compute_outcome(relay, topic_class, most_states=min(self.left, _MAX_AT_ONCE), counts_rivals=True)
         except TooLarge:
             self.left -= _MAX_AT_ONCE
             raise

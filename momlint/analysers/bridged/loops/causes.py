@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Set
 from dataclasses import replace
 
-from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
 from momlint.analysers.bridged.loops.advice import Paths
 from momlint.analysers.bridged.loops.anchors import Duplicate
 from momlint.analysers.bridged.model.form import Relay
@@ -53,10 +52,6 @@ def duplicates_of(outcomes: Outcomes, analysed: AnalysedClass) -> Iterator[tuple
     Each comes with its number of copies and the connections in which its paths differ.
     """
     relay, home = outcomes.relay, (analysed.topic_class.origin, Rewritten())
-    if relay.has_choices:
-        analysed = analysed._replace(
-            class_outcome=without_exclusive_copies(relay, analysed.topic_class, analysed.class_outcome)
-        )
     for place, arriving in analysed.class_outcome.arrivals.items():
         copies = arriving + (place == home)
         if copies < 2 or relay.topology.brokers[place[0]].external:

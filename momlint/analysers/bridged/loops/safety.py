@@ -11,7 +11,6 @@ from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.choices.guarantees import uncertain_spots
-from momlint.analysers.bridged.choices.rivals import without_exclusive_copies
 from momlint.analysers.bridged.loops.edits import Filter, LinkEdit, LinkEdits
 from momlint.analysers.bridged.loops.traffic import PreservedTraffic, TrafficIndex
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -125,7 +124,7 @@ class Safety:
             self.budget = 0
             raise
         self.spend(result.states)
-        return without_exclusive_copies(edited.relay, restricted, result, guards)
+        return result
 
     def objection(self, edited: Edited, *, nearby: bool = False) -> str | None:
         """Return why the edits are unsafe, or None. `nearby` checks only the publishers next to the edited links."""

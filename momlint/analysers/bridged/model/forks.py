@@ -6,7 +6,7 @@ link) belongs to a fork if it has a `Choice`. The arcs of one broker with the sa
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from momlint.model.facts.choices import Choice
@@ -23,16 +23,32 @@ class Fork(NamedTuple):
     optional: bool
 
 
+class ChoiceGroup(NamedTuple):
+    """All that a broker may pick in one group, including its fallbacks. An empty alternative sends nothing.
+
+    The `depriving` alternatives are the fallbacks that would take the copy from a working link.
+    """
+
+    alternatives: tuple[tuple[int, ...], ...]
+    depriving: frozenset[tuple[int, ...]]
+
+
 class Forks:
-    """The forks of a topology, by broker and by arc. An arc without a fork gets every copy."""
+    """The forks of a topology, by broker and by arc. An arc without a fork gets every copy.
+
+    `groups` has the group of each arc that a broker need not pick.
+    """
 
     def __init__(self, arcs: Iterable[tuple[int, int, Choice]]) -> None:
         """Group the working arcs, given as (number, tail, choice)."""
         self.at: dict[int, list[Fork]] = {}
         self.of_arc: dict[int, Fork] = {}
+        self.groups: dict[int, ChoiceGroup] = {}
         groups: dict[tuple[int, str, bool], dict[str, list[int]]] = {}
+        members: dict[tuple[int, str], dict[int, Choice]] = {}
         optional = set()
         for number, tail, choice in arcs:
+            members.setdefault((tail, choice.group), {})[number] = choice
             key = tail, choice.group, choice.fallback
             groups.setdefault(key, {}).setdefault(choice.alternative, []).append(number)
             if choice.optional:
@@ -45,3 +61,19 @@ class Forks:
                 fork = Fork(tail, tuple(map(tuple, alternatives.values())), is_optional)
                 self.at.setdefault(tail, []).append(fork)
                 self.of_arc.update((number, fork) for numbers in fork.alternatives for number in numbers)
+        for choices in members.values():
+            if len((choice_group := _group_of(choices)).alternatives) > 1:
+                self.groups.update(dict.fromkeys(choices, choice_group))
+
+
+def _group_of(choices: Mapping[int, Choice]) -> ChoiceGroup:
+    """Return the group that some arcs of one broker form."""
+    by_name: dict[str, list[int]] = {}
+    for number, choice in choices.items():
+        by_name.setdefault(choice.alternative, []).append(number)
+    alternatives = tuple(map(tuple, by_name.values()))
+    regular = [choice for choice in choices.values() if not choice.fallback]
+    if any(choice.optional for choice in regular or choices.values()):
+        return ChoiceGroup((*alternatives, ()), frozenset())
+    fallbacks = (arcs for arcs in alternatives if all(choices[number].fallback for number in arcs))
+    return ChoiceGroup(alternatives, frozenset(fallbacks if regular else ()))

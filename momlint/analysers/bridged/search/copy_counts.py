@@ -1,8 +1,9 @@
 """Counts the copies of a message at each spot, and finds its loops.
 
-With ``deduplicated`` links, both depend on the order of arrival (see `orders`). A *root* is the published message, or a
-copy that a broker accepts from such a link. Every other copy follows a root over plain links, whatever the order is. So
-a spot gets two copies only if one root has two plain paths to it, or if some order accepts two roots that have one.
+With ``deduplicated`` links, both depend on the order of arrival (see `orders`). A *root* is the published message, a
+copy that a broker accepts from such a link, or a pick (see `nodes`). Every other copy follows a root over plain links,
+whatever the order is. So a spot gets two copies only if one root has two plain paths to it, or if some order accepts
+two roots that have one.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from dataclasses import dataclass, field
 from itertools import combinations, product
 
 from momlint.analysers.bridged.search.cycles import find_cycles
+from momlint.analysers.bridged.search.nodes import only_moves_to
 from momlint.analysers.bridged.search.orders import Order, Orders
 from momlint.analysers.bridged.search.states import Junction, Move, Path, Spot, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed
@@ -77,21 +79,17 @@ def _path_order(path: Path) -> tuple[int, list[int]]:
 class WorstOrders:
     """Fills `counts` with each arrival, duplicate and loop that some order has. Methods raise `TooLarge`.
 
-    A count is that of one order. If it is two or more, another order may have a higher one.
+    A count is that of one order. If it is two or more, another order may have a higher one. With `only`, the
+    counts of all other spots may be too low.
     """
 
-    def __init__(self, orders: Orders, counts: CopyCounts) -> None:
+    def __init__(self, orders: Orders, counts: CopyCounts, only: Collection[Spot] | None = None) -> None:
         self._orders, self._counts = orders, counts
+        self._spots = set(orders.spots) if only is None else only
         self._tried: set[tuple[tuple[int, ...], ...]] = set()
         #: The nodes that the orders so far have accepted.
         self._accepted: set[int] = set()
-        self._plain = StateGraph()
-        plain_junctions: dict[Junction, Junction] = {}
-        for junction, barred in zip(orders.graph.junctions, orders.graph.barred, strict=True):
-            if junction not in plain_junctions:
-                plain = plain_junctions[junction] = Junction()
-                plain.moves += (move for move in junction.moves if not orders.nodes[move.target].is_droppable)
-            self._plain.add_state(plain_junctions[junction], barred)
+        self._plain = only_moves_to(orders.graph, lambda node: not orders.nodes[node].is_droppable)
 
     def count(self, *, may_renew_forever: bool) -> None:
         """Try the orders that may show more. `may_renew_forever` says that a link that forgets is on a cycle."""
@@ -100,7 +98,7 @@ class WorstOrders:
         # The groups of roots that lead to each spot, by their station.
         feeding: dict[Spot, dict[int, list[tuple[int, ...]]]] = defaultdict(lambda: defaultdict(list))
         for roots in self._alike_roots():
-            copies = self._plain_copies(roots[0])
+            copies = {spot: count for spot, count in self._plain_copies(roots[0]).items() if spot in self._spots}
             shows_more = any(count > 1 or spot not in counts.arrivals for spot, count in copies.items())
             if shows_more and self._accepted.isdisjoint(roots):
                 self._try(roots)
@@ -127,7 +125,7 @@ class WorstOrders:
         for node, spot in zip(nodes[1:], spots[1:], strict=True):
             if node.is_original and counts.is_repeated(spot):
                 repeated_messages.add(node.message)
-            elif node.message in repeated_messages and not counts.is_repeated(spot):
+            elif node.message in repeated_messages and spot in self._spots and not counts.is_repeated(spot):
                 return True
         return False
 
@@ -206,7 +204,7 @@ class WorstOrders:
             if arrival is None or nodes[node].is_original:
                 continue
             sender, step = arrival
-            paths[node] = (*paths[sender], step)
+            paths[node] = paths[sender] if nodes[node].group else (*paths[sender], step)
             if nodes[node].is_droppable:
                 shortcut = step._replace(nth=-node)  # No real step has a negative number.
                 root_paths[shortcut] = paths[node]

@@ -4,7 +4,7 @@ It searches states of (broker, topic, hops, visited set, connection). The state 
 result is exact: a cycle of states is a message loop.
 
 The exception is a ``deduplicated`` link, whose receiver remembers the messages that it has seen. The states ignore that
-memory, and `orders` adds it.
+memory, and `orders` adds it. They ignore choices too, and `rivals` corrects the counts.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from momlint.analysers.bridged.model.form import NO_LINK, UNTRACKED_LINK, Relay
 from momlint.analysers.bridged.search.copy_counts import CopyCounts, WorstOrders
 from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.races import meets_deduplication
+from momlint.analysers.bridged.search.rivals import drop_rivals
 from momlint.analysers.bridged.search.states import Junction, Move, Spot, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, Rewritten, TopicClass
 
@@ -76,8 +77,6 @@ class ClassOutcome(CopyCounts):
     ended_cycles: list[tuple[Passed, ...]] = field(default_factory=list)
     #: The number of states searched.
     states: int = 0
-    #: Whether `arrivals` and `ways` already exclude the copies that cannot exist together, because of a choice.
-    excludes_rivals: bool = False
 
     @cached_property
     def topics_at(self) -> dict[int, list[Rewritten]]:
@@ -93,21 +92,33 @@ def compute_outcome(
     topic_class: TopicClass,
     guards: Guards = Guards(),  # noqa: B008 - it is a tuple
     most_states: int = MAX_STATES,
+    *,
+    counts_rivals: bool = False,
 ) -> ClassOutcome:
     """Compute where a set of topics is delivered and whether it loops.
 
-    Raises `TooLarge` if that needs more than `most_states` states.
+    With `counts_rivals`, the counts include copies that no combination of picks delivers together. Raises `TooLarge` if
+    the search needs more than `most_states` states.
     """
     search = StateSearch(relay, topic_class, guards, most_states)
     search.explore([topic_class.origin])
     spots = [copy.spot for copy in search.copies]
-    undropped = ClassOutcome(growth=search.growth, states=len(spots))
-    undropped.count(search.graph, spots)
-    if not meets_deduplication(relay, topic_class):
-        return undropped
-    result = ClassOutcome(growth=search.growth, states=len(spots))
+    outcome, orders = ClassOutcome(growth=search.growth, states=len(spots)), None
+    outcome.count(search.graph, spots)
+    if meets_deduplication(relay, topic_class):
+        orders = Orders(relay, search.graph, spots)
+        outcome = _deduplicated(relay, orders, outcome)
+    if not counts_rivals and relay.has_choices:
+        drop_rivals(relay, search.graph, spots, outcome, orders)
+    return outcome
+
+
+def _deduplicated(relay: Relay, orders: Orders, undropped: ClassOutcome) -> ClassOutcome:
+    """Return the outcome in the worst orders of arrival, given the one in which no broker drops a copy."""
+    spots = orders.spots
+    result = ClassOutcome(growth=undropped.growth, states=undropped.states)
     may_renew_forever = any(relay.arcs[arc].forgets for arc in undropped.looping)
-    WorstOrders(Orders(relay, search.graph, spots), result).count(may_renew_forever=may_renew_forever)
+    WorstOrders(orders, result).count(may_renew_forever=may_renew_forever)
     result.cut_off = set(spots) - {spots[0], *result.arrivals, *result.endless}
     for cycle in undropped.cycles:
         if any(relay.arcs[step.arc].deduplicated and step.arc not in result.looping for step in cycle):

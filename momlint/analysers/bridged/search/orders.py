@@ -4,8 +4,8 @@ A broker accepts every copy from a plain link. It accepts a copy from a deduplic
 example, ``c`` has a deduplicated link from ``a`` and a plain link from ``b``. It accepts two copies if the one from
 ``a`` comes first, and otherwise one.
 
-A *node* is a copy that would exist if no broker dropped any. A *station* is a broker's record of one message under one
-topic. A link that ``forgets`` sends a new message, which has its own stations.
+A *station* is a broker's record of one message under one topic. A link that ``forgets`` sends a new message, which has
+its own stations. The picks of one copy in one group have a station too (see `nodes`).
 
 Each search tries one order. If that fails, it takes a dropped copy and tries two cases: the copy comes first at its
 station, or it is never accepted. It abandons a case that would fail even if all the undecided copies were accepted.
@@ -20,25 +20,17 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.search.nodes import Node, nodes_from, with_picks
 from momlint.analysers.bridged.search.states import Group, Junction, Move, Path, Spot, StateGraph
-from momlint.analysers.bridged.search.topic_class import Passed
+from momlint.analysers.bridged.search.topic_class import Passed, Rewritten
 
 #: The most cases of one search, and the most partial paths.
 MAX_CASES, _MAX_PATHS = 5_000, 200_000
+#: The spot of a pick node.
+_NOWHERE: Spot = (-1, Rewritten())
 
 #: The accepted nodes in order of arrival, each with its sender and its step. The published message has neither.
 Order: TypeAlias = dict[int, tuple[int, Passed] | None]
-
-
-class Node(NamedTuple):
-    """A state of the plain search, as a copy of the message that begins at the state `message`."""
-
-    state: int
-    message: int
-    #: Whether it arrives over a deduplicated link.
-    is_droppable: bool = False
-    #: Whether it is the published message, or a new one from a link that forgets.
-    is_original: bool = False
 
 
 class _Case(NamedTuple):
@@ -59,26 +51,44 @@ class Orders:
     """The orders for the message at state `start` of a graph whose states have some `spots`. Raises `TooLarge`.
 
     `graph`, `spots` and `stations` describe the `nodes` by their number. Node 0 is the published message.
+
+    Unless it `has_picks`, a copy takes every link of a choice. That is exact for a question about a single path.
     """
 
-    def __init__(self, relay: Relay, graph: StateGraph, spots: Sequence[Spot], start: int = 0) -> None:
-        self._relay = relay
-        self.nodes, self.graph = _nodes_from(relay, graph, start)
-        self.spots = [spots[node.state] for node in self.nodes]
-        numbers: dict[tuple[Spot, int], int] = {}
-        self.stations = [numbers.setdefault((spots[node.state], node.message), len(numbers)) for node in self.nodes]
+    def __init__(
+        self, relay: Relay, graph: StateGraph, spots: Sequence[Spot], start: int = 0, *, has_picks: bool = False
+    ) -> None:
+        self._relay, self._states, self._has_picks = relay, (graph, spots, start), has_picks
+        self.nodes, self.graph = nodes_from(relay, graph, start)
+        if has_picks:
+            self.nodes, self.graph = with_picks(relay, self.nodes, self.graph)
+        self.spots = [_NOWHERE if node.group else spots[node.state] for node in self.nodes]
+        numbers: dict[Hashable, int] = {}
+        self.stations = [numbers.setdefault(_station(node, spots), len(numbers)) for node in self.nodes]
         self._deduplicating = {self.stations[number] for number, node in enumerate(self.nodes) if node.is_droppable}
         self._every_order = _Case({self.stations[0]: (0,)})
         self._avoiding: dict[Hashable, Order | None] = {}
 
+    @cached_property
+    def with_picks(self) -> Orders:
+        """Return the orders in which each copy takes one alternative of each choice. Raises `TooLarge`."""
+        groups = self._relay.forks.groups if self._relay.has_choices else {}
+        arcs = (move.passed.arc for junction in set(self.graph.junctions) for move in junction.moves)
+        if self._has_picks or not groups or groups.keys().isdisjoint(arcs):
+            return self
+        return Orders(self._relay, *self._states, has_picks=True)
+
     def accepting(self, *groups: Sequence[int]) -> Order | None:
         """Return the start of an order that accepts a node of each group, or None.
 
-        A group holds nodes that are accepted only as the first of their station. Each group has its own station.
+        A group holds nodes that are accepted only as the first of their station.
         """
-        first = {self.stations[group[0]]: frozenset(group) for group in groups}
-        if 0 not in first.setdefault(self.stations[0], frozenset([0])):
-            return None
+        first: dict[int, frozenset[int]] = {}
+        for group in ((0,), *groups, *self._only_senders(groups)):
+            station = self.stations[group[0]]
+            first[station] = first.get(station, frozenset(group)).intersection(group)
+            if not first[station]:
+                return None
         cases = [_Case(first)]
         for case in _until_empty(cases):
             order, dropped = self._deliver(case, drops=True)
@@ -91,6 +101,15 @@ class Orders:
                 cases += self._split(case, next((node for node in dropped if node in needed), dropped[0]))
         return None
 
+    def _only_senders(self, groups: Iterable[Sequence[int]]) -> Iterator[tuple[int]]:
+        """Yield the droppable nodes without which no copy gets to some groups. This refutes most rivals at once."""
+        for group in groups:
+            sender = self.nodes[group[0]].sender if len(group) == 1 else None
+            while sender is not None:
+                if self.nodes[sender].is_droppable:
+                    yield (sender,)
+                sender = self.nodes[sender].sender
+
     def all_orders(self) -> Iterator[Order]:
         """Yield the starts of enough orders to have every combination of first copies."""
         cases = [self._every_order]
@@ -102,27 +121,36 @@ class Orders:
                 yield order
 
     def missing(self, spots: Iterable[Spot]) -> Order | None:
-        """Return a complete order in which the message reaches none of some spots, or None."""
+        """Return a complete order of `with_picks` in which the message reaches none of some spots, or None."""
+        if self.with_picks is not self:
+            return self.with_picks.missing(spots)
         targets = frozenset(self._nodes_at(spots))
         if 0 in targets:
             return None
         # Only the senders of the targets matter, so the leaves of the same hubs share one search.
         senders = frozenset(sender for target in targets for sender in self._senders[target])
-        key = targets if self._relay.has_choices else senders
-        if key not in self._avoiding:
-            self._avoiding[key] = self._avoid(targets)
-        return self._avoiding[key]
+        if senders not in self._avoiding:
+            self._avoiding[senders] = self._avoid(targets)
+        return self._avoiding[senders]
 
-    def cause(self, order: Order, spots: Iterable[Spot]) -> Drop | None:
-        """Return the last copy that an order drops on a path to some spots, or None if only a fork diverts it."""
+    def cause(self, spots: Sequence[Spot]) -> Drop:
+        """Return the last copy that the `missing` order drops on a path to some spots.
+
+        That order must exist, and all picks must leave a path.
+        """
+        if self.with_picks is not self:
+            return self.with_picks.cause(spots)
+        order = self.missing(spots)
+        assert order is not None
         earliest = {self.stations[node]: node for node in reversed(order)}
-        undropped, _ = self._deliver(_Case({}), drops=False)
-        for node in _ancestry(undropped, min(self._nodes_at(spots))):
+        picks = {self.stations[node]: (node,) for node in order if self.nodes[node].group}
+        undropped, _ = self._deliver(_Case(picks), drops=False)
+        for node in _ancestry(undropped, min(undropped.keys() & self._nodes_at(spots))):
             arrival, station = undropped[node], self.stations[node]
             if arrival and self.nodes[node].is_droppable and node not in order and station in earliest:
-                arrivals = [order[earlier] for earlier in _ancestry(order, earliest[station])]
-                return Drop(arrival[1], tuple(step for _, step in filter(None, reversed(arrivals))))
-        return None
+                path = [step for step in _ancestry(order, earliest[station]) if not self.nodes[step].group]
+                return Drop(arrival[1], tuple(step for _, step in filter(None, map(order.get, reversed(path)))))
+        raise AssertionError("an order leaves a path only where it drops a copy")
 
     def shortest_path(self, spots: Iterable[Spot]) -> Path | None:
         """Return the path with the fewest hops to one of some spots in any order, or None if no order has one."""
@@ -161,15 +189,28 @@ class Orders:
         raise TooLarge
 
     def _avoid(self, targets: frozenset[int]) -> Order | None:
-        cases = [self._every_order._replace(excluded=targets)]
+        depriving = (number for number, node in enumerate(self.nodes) if node.deprives)
+        cases = [self._every_order._replace(excluded=targets.union(depriving))]
         for case in map(self._narrowed, _until_empty(cases)):
             if case is None:
                 continue
             order, dropped = self._deliver(case, drops=True)
             if not self._unfinished(order):
                 return order
-            cases += self._split(case, dropped[0])
+            cases += self._split(case, self._next_split(case, order, dropped))
         return None
+
+    def _next_split(self, case: _Case, order: Order, dropped: Sequence[int]) -> int:
+        """Return a dropped node of an incomplete order. Skip the picks that give no awaited station its first copy."""
+        if not self._has_picks:
+            return dropped[0]
+        awaited = {self.stations[node] for node in case.excluded}.union(case.first)
+        awaited.difference_update(self.stations[node] for node in order)
+        possible, _ = self._deliver(case, drops=False)
+        needed = {
+            ancestor for node in possible if self.stations[node] in awaited for ancestor in _ancestry(possible, node)
+        }
+        return next((node for node in dropped if node in needed), dropped[0])
 
     def _narrowed(self, case: _Case) -> _Case | None:
         """Also exclude the nodes that must lead to an excluded one. Return None if the published message does."""
@@ -197,22 +238,10 @@ class Orders:
             junction, barred = self.graph.junctions[node], self.graph.barred[node]
             if junction not in pending:
                 pending[junction] = [move for move in junction.moves if is_pending(move.target)]
-            if self._must_use(move.passed.arc for move in pending[junction] if move.group != barred):
+            if any(move.group != barred for move in pending[junction]):
                 unfinished.add(node)
                 accepted_at[self.stations[node]] -= 1
         return unfinished
-
-    def _must_use(self, arcs: Iterable[int]) -> bool:
-        """Return whether a broker sends a copy over one of some arcs, whatever it chooses at its forks."""
-        forks = self._relay.forks.of_arc if self._relay.has_choices else {}
-        offered = set()
-        for arc in arcs:
-            if arc not in forks:
-                return True
-            offered.add(arc)
-            if not (forks[arc].optional or any(map(offered.isdisjoint, forks[arc].alternatives))):
-                return True
-        return False
 
     def _split(self, case: _Case, node: int) -> list[_Case]:
         """Return the cases in which a droppable node is never accepted, and in which it comes first."""
@@ -277,24 +306,8 @@ class Orders:
         return senders
 
 
-def _nodes_from(relay: Relay, states: StateGraph, start: int) -> tuple[list[Node], StateGraph]:
-    """Return the nodes that the message at a state reaches, in breadth-first order, and their graph."""
-    nodes, graph = [Node(start, start, is_original=True)], StateGraph()
-    numbers = {nodes[0]: 0}
-    junctions: dict[tuple[Junction, int], Junction] = defaultdict(Junction)
-    untaken: dict[int, dict[Junction, list[Move]]] = defaultdict(dict)
-    for state, message, _, _ in nodes:
-        junction = junctions[states.junctions[state], message]
-        graph.add_state(junction, states.barred[state])
-        for rank, step, target, group in states.new_moves(state, untaken[message]):
-            arc = relay.arcs[step.arc]
-            is_new = arc.forgets and not arc.is_client
-            node = Node(target, target if is_new else message, arc.deduplicated, is_new)
-            if node not in numbers:
-                numbers[node] = len(nodes)
-                nodes.append(node)
-            junction.moves.append(Move(rank, step, numbers[node], group))
-    return nodes, graph
+def _station(node: Node, spots: Sequence[Spot]) -> Hashable:
+    return (node.sender, node.group) if node.group else (spots[node.state], node.message)
 
 
 def _until_empty(cases: list[_Case]) -> Iterator[_Case]:

@@ -43,7 +43,9 @@ from momlint.analysers.bridged.solver.smt_orders import (
     arrival_claim,
     count_claims,
     is_encodable,
+    meets_choice,
     order_query,
+    single_copy_claim,
 )
 from momlint.analysers.solving.choose import has_integers, open_session
 from momlint.analysers.solving.limits import GaveUp, SolverLimits
@@ -165,7 +167,7 @@ class CrossCheck:
         self._required: dict[tuple[HopGraph, Claims, Claims, frozenset[int], int, TimeBudget | None], bool] = {}
         self._outages: dict[tuple[OutageQuery, tuple[bool, ...]], bool] = {}
         self._holding: dict[tuple[SpecQuery, bool], bool] = {}
-        self._orders: dict[tuple[OrderQuery, tuple[OrderClaim, ...]], bool] = {}
+        self._orders: dict[tuple[OrderQuery, tuple[OrderClaim, ...]], bool | None] = {}
         self._filtered: dict[FilterQuery, bool] = {}
         self._outage_nodes = self._spec_size = 0
         self._enumerated: set[tuple[HopGraph, tuple[int, ...]]] = set()
@@ -428,7 +430,7 @@ class CrossCheck:
                     raise _NotEncoded
                 return False
             counts = [claim.arrivals.get(place, 0) + (place == start) for place in places]
-            stated = count_claims(counts, is_certain=not meets_race(relay, topic_class))
+            stated = count_claims(counts, is_certain=not (query.gates or meets_race(relay, topic_class)))
             return self._agrees_on_orders(relay, hops, query, stated)
         if claim.cycles:
             cycle = {(relay.arcs[step.arc].head, step.topic) for step in claim.cycles[0]}
@@ -439,10 +441,17 @@ class CrossCheck:
         if claim.cycles:
             return self._answers[key] is None
         copies = tuple(claim.arrivals[place] for place in places)
-        if self._answers[key] != [number for number, count in enumerate(copies) if count > 1]:
-            return False
+        doubled = [number for number, count in enumerate(copies) if count > 1]
+        has_choice = meets_choice(relay, hops)
+        if self._answers[key] != doubled:
+            if not (has_choice and {*doubled} < {*(self._answers[key] or ())}):
+                return False
+            # The graph engine says that no combination of picks delivers the other second copies.
+            query, places = order_query(relay, flow, [start], hops)
+            counts = [claim.arrivals.get(place, 0) + (place == start) for place in places]
+            return self._agrees_on_orders(relay, hops, query, [single_copy_claim(counts)])
         is_small = self._engines.engine == "smt" and topic == _UNCHANGED and sum(copies) <= _MAX_ENUMERATED
-        if is_small and not grows and (flow, copies) not in self._enumerated:
+        if is_small and not (grows or has_choice) and (flow, copies) not in self._enumerated:
             if smt.decide(relay, topic_class, self._engines.solver, self._engines.timeout) != (False, claim.arrivals):
                 return False
             self._enumerated.add((flow, copies))
@@ -460,13 +469,15 @@ class CrossCheck:
         self, relay: Relay, hops: Sequence[UnrolledHop], query: OrderQuery, claims: Iterable[OrderClaim]
     ) -> bool:
         """Return whether the solver confirms claims about the orders of arrival. Raises `_NotEncoded`."""
-        is_too_large = self._engines.engine != "smt" and len(query.sources) > _MAX_ORDER_NODES
+        is_too_large = self._engines.engine != "smt" and query.droppable and len(query.sources) > _MAX_ORDER_NODES
         if is_too_large or not (is_encodable(relay, hops) and has_integers(self._engines.solver)):
             raise _NotEncoded
         key = query, tuple(claims)
         if key not in self._orders:
-            self._orders[key] = all_hold(self._open(query.script()), key[1])
-        return self._orders[key]
+            self._orders[key] = all_hold(self._open(query.script()), *key)
+        if (agrees := self._orders[key]) is None:
+            raise _NotEncoded
+        return agrees
 
     def _solve(self, flow: HopGraph, counting: bool) -> list[int] | None:
         """Return the places that receive two copies, or None if the flow loops."""

@@ -1,4 +1,4 @@
-"""Lets a solver choose the order in which copies arrive over ``deduplicated`` links.
+"""Lets a solver choose the order of arrival over ``deduplicated`` links, and the picks of choices.
 
 It shares no code with the graph engine's search of orders. See the template for the encoding.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from momlint.analysers.bridged.model.forks import ChoiceGroup
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.solver.smt_flow import HopGraph, Nodes, Place, UnrolledHop
 from momlint.analysers.solving.session import Every, Formula, No, SolverSession, Some
@@ -21,6 +22,22 @@ class OrderClaim(NamedTuple):
     is_possible: bool
 
 
+class Gate(NamedTuple):
+    """A node that passes on its sender's copy if the `decision` with this number picks the `alternative`."""
+
+    node: int
+    decision: int
+    alternative: int
+
+
+class Decision(NamedTuple):
+    """The pick of the node `sender` among some `alternatives`, by their number."""
+
+    sender: int
+    alternatives: int
+    depriving: tuple[int, ...]
+
+
 class OrderQuery(NamedTuple):
     """The input of the template, which describes the fields."""
 
@@ -28,6 +45,8 @@ class OrderQuery(NamedTuple):
     origins: int
     places: tuple[Nodes, ...]
     droppable: frozenset[int]
+    gates: tuple[Gate, ...] = ()
+    decisions: tuple[Decision, ...] = ()
 
     def script(self) -> str:
         """Return the SMT-LIB script."""
@@ -45,13 +64,49 @@ def order_query(
         nodes.setdefault((arc.head, step.topic), []).append(node)
         if arc.deduplicated:
             droppable.add(node)
-    return OrderQuery(flow.sources, len(starts), tuple(map(tuple, nodes.values())), frozenset(droppable)), [*nodes]
+    query = OrderQuery(flow.sources, len(starts), tuple(map(tuple, nodes.values())), frozenset(droppable))
+    return _with_gates(relay, query, hops) if meets_choice(relay, hops) else query, [*nodes]
+
+
+def meets_choice(relay: Relay, hops: Sequence[UnrolledHop]) -> bool:
+    """Return whether a broker need not pick one of some hops."""
+    return relay.has_choices and any(hop.step.arc in relay.forks.groups for hop in hops)
+
+
+def _with_gates(relay: Relay, query: OrderQuery, hops: Sequence[UnrolledHop]) -> OrderQuery:
+    """Put a gate between each hop of a choice and each of its senders."""
+    sources, first_bundle = [*query.sources], query.origins + len(hops)
+    decisions: dict[tuple[int, ChoiceGroup], int] = {}
+    gates = []
+    for node, (step, _) in enumerate(hops, query.origins):
+        if (group := relay.forks.groups.get(step.arc)) is None:
+            continue
+        alternative = next(number for number, arcs in enumerate(group.alternatives) if step.arc in arcs)
+        senders, sources[node] = [*sources[node]], ()
+        for sender in senders:
+            if sender >= first_bundle:
+                senders += query.sources[sender]
+                continue
+            gates.append(Gate(len(sources), decisions.setdefault((sender, group), len(decisions)), alternative))
+            sources[node] += (len(sources),)
+            sources.append((sender,))
+    stated = (
+        Decision(sender, len(group.alternatives), tuple(sorted(map(group.alternatives.index, group.depriving))))
+        for sender, group in decisions
+    )
+    return query._replace(sources=tuple(sources), gates=tuple(gates), decisions=tuple(stated))
 
 
 def is_encodable(relay: Relay, hops: Sequence[UnrolledHop]) -> bool:
-    """Return whether the template covers some hops. It has neither forks nor new messages."""
-    arcs = (relay.arcs[hop.step.arc] for hop in hops)
-    return not any(arc.choice or (arc.forgets and not arc.is_client) for arc in arcs)
+    """Return whether the template covers some hops. It has no new messages, which only deduplication can notice."""
+    arcs = [relay.arcs[hop.step.arc] for hop in hops]
+    return not (any(arc.deduplicated for arc in arcs) and any(arc.forgets and not arc.is_client for arc in arcs))
+
+
+def single_copy_claim(copies: Sequence[int]) -> OrderClaim:
+    """Return the claim that no place gets a second copy, unless its number of `copies` says so."""
+    doubled = (f"twice{place}" for place, count in enumerate(copies) if count < 2)
+    return OrderClaim(Some(("nothing", *doubled)), is_possible=False)
 
 
 def count_claims(copies: Sequence[int], *, is_certain: bool) -> Iterator[OrderClaim]:
@@ -74,7 +129,7 @@ def arrival_claim(origins: Nodes, targets: Sequence[Nodes], *, arrives: bool, in
     """Return the claim that the messages of some origins reach some targets, or that they do not."""
     reached = tuple(_any_accepted(nodes) for nodes in targets)
     if in_every_order:
-        return OrderClaim(Every((_any_accepted(origins), No(Every(reached)))), is_possible=not arrives)
+        return OrderClaim(Every((_any_accepted(origins), No(Every(reached)), No("deprives"))), is_possible=not arrives)
     return OrderClaim(Every((_any_accepted(origins), Some(reached))), is_possible=arrives)
 
 
@@ -82,6 +137,10 @@ def _any_accepted(nodes: Nodes) -> Formula:
     return Some(("nothing", *(f"a{node}" for node in nodes)))
 
 
-def all_hold(session: SolverSession, claims: Sequence[OrderClaim]) -> bool:
-    """Return whether the solver agrees with some claims. Raises `GaveUp`."""
+def all_hold(session: SolverSession, query: OrderQuery, claims: Sequence[OrderClaim]) -> bool | None:
+    """Return whether the solver agrees with some claims, or None if the template lacks some picks. Raises `GaveUp`."""
+    # The copies of one node pick alike. Without deduplication, different picks add no fault.
+    doubled = tuple(f"d{decision.sender}" for decision in query.decisions)
+    if query.droppable and doubled and session.find(Some(doubled)) is not None:
+        return None
     return all((session.find(claim.formula) is not None) == claim.is_possible for claim in claims)

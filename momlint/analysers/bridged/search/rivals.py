@@ -1,0 +1,113 @@
+"""Counts the copies of a message that can exist together.
+
+A broker gives a copy to only one alternative of a run-time choice. Copies on different alternatives are *rivals*: they
+exclude each other, so they are not duplicates. Arrivals and loops need only one path, so no choice affects them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.search.copy_counts import MAX_COPIES, CopyCounts, WorstOrders
+from momlint.analysers.bridged.search.orders import Orders
+from momlint.analysers.bridged.search.states import Move, Path, Spot, StateGraph
+
+
+def drop_rivals(
+    relay: Relay, graph: StateGraph, spots: Sequence[Spot], counts: CopyCounts, orders: Orders | None
+) -> None:
+    """Lower the `counts` of a graph of states to the copies that one combination of picks delivers.
+
+    Pass the `orders` if the message may cross a ``deduplicated`` link. Raises `TooLarge`.
+    """
+    repeated = [spot for spot, copies in counts.arrivals.items() if copies > 1]
+    arcs = (move.passed.arc for junction in set(graph.junctions) for move in junction.moves)
+    if not repeated or relay.forks.groups.keys().isdisjoint(arcs):
+        return
+    copies = _Copies(relay, graph, spots)
+    for spot in repeated:
+        # Deduplication may end a cycle, and the copies that come out of it count too.
+        if orders is not None and spot in copies.after_cycles:
+            continue
+        most = copies.most(spot)
+        counts.arrivals[spot] = min(counts.arrivals[spot], most[0])
+        if most[0] == 1:
+            counts.ways[spot] = counts.ways[spot][:1]
+        elif orders is None and _are_rivals(relay, *counts.ways[spot]):
+            counts.ways[spot] = copies.two_paths(spot, most)
+    if orders is not None:
+        _drop_in_orders(relay, counts, orders)
+
+
+def _drop_in_orders(relay: Relay, counts: CopyCounts, orders: Orders) -> None:
+    """Count again, with picks and orders together, unless two paths that are no rivals confirm a count."""
+    repeated = [spot for spot, copies in counts.arrivals.items() if copies > 1]
+    rivalled = {spot for spot in repeated if _are_rivals(relay, *counts.ways[spot])}
+    doubtful = [spot for spot in repeated if spot in rivalled or counts.arrivals[spot] > 2]
+    if not doubtful:
+        return
+    picked = CopyCounts()
+    WorstOrders(orders.with_picks, picked, only={*repeated, *counts.endless}).count(may_renew_forever=False)
+    for spot in doubtful:
+        copies = min(counts.arrivals[spot], picked.arrivals.get(spot, 1))
+        counts.arrivals[spot] = copies if spot in rivalled else max(copies, 2)
+        if spot in rivalled:
+            counts.ways[spot] = picked.ways[spot] if copies > 1 else counts.ways[spot][:1]
+
+
+def _are_rivals(relay: Relay, first: Path, second: Path) -> bool:
+    """Return whether two paths first differ at two alternatives of one choice."""
+    for step, other in zip(first, second, strict=False):
+        if step != other:
+            choice = relay.arcs[step.arc].choice
+            return choice is not None and choice.excludes(relay.arcs[other.arc].choice)
+    return False
+
+
+class _Copies:
+    """The states of one message that no cycle leads to. This ignores deduplication. State 0 is the publication."""
+
+    def __init__(self, relay: Relay, graph: StateGraph, spots: Sequence[Spot]) -> None:
+        self._relay, self._spots = relay, spots
+        #: The moves of each state, with the states in topological order.
+        self._moves = {state: graph.new_moves(state, {}) for state, _, _ in graph.count_paths(1)}
+        #: The spots that have further states.
+        self.after_cycles = {spot for state, spot in enumerate(spots) if state not in self._moves}
+
+    def most(self, spot: Spot) -> Counter[int]:
+        """Return the most copies that each state brings to a spot, including its own."""
+        most: Counter[int] = Counter()
+        for state in reversed(self._moves):
+            copies = sum(most[move.target] for move in self._best_moves(state, most))
+            most[state] = min(MAX_COPIES, copies + self._is_at(state, spot))
+        return most
+
+    def two_paths(self, spot: Spot, most: Counter[int]) -> list[Path]:
+        """Return the paths of two copies that reach a spot together."""
+        paths: list[Path] = []
+        waiting: list[tuple[int, Path]] = [(0, ())]
+        while len(paths) < 2:
+            state, path = waiting.pop()
+            if self._is_at(state, spot):
+                paths.append(path)
+            waiting += ((move.target, (*path, move.passed)) for move in reversed(self._best_moves(state, most)))
+        return sorted(paths, key=len)
+
+    def _is_at(self, state: int, spot: Spot) -> bool:
+        return state != 0 and self._spots[state] == spot
+
+    def _best_moves(self, state: int, most: Counter[int]) -> list[Move]:
+        """Return the moves that bring copies if each group chooses the alternative that brings the most."""
+
+        def copies(moves: Sequence[Move]) -> int:
+            return sum(most[move.target] for move in moves)
+
+        groups: dict[str | None, dict[str, list[Move]]] = defaultdict(lambda: defaultdict(list))
+        for move in self._moves[state]:
+            if most[move.target]:
+                choice = self._relay.arcs[move.passed.arc].choice
+                group, alternative = (None, "") if choice is None else (choice.group, choice.alternative)
+                groups[group][alternative].append(move)
+        return [move for alternatives in groups.values() for move in max(alternatives.values(), key=copies)]
