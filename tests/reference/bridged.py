@@ -343,7 +343,7 @@ class Scenario:
     def unserved_subscriptions(self):
         """Yield a loss for each subscription that no message reaches, and of which no message is required."""
         reference = self.reference
-        expecting = {requirement.subscriber for requirement in reference.requirements}
+        expecting = {requirement.subscriber for requirement in reference.requirements if requirement.loss == "loss"}
         for subscriber in reference.subscribers:
             if subscriber in expecting:
                 continue

@@ -193,13 +193,13 @@ class Network:
             return
         copies = {}
         for picked, deprives in self._combinations[copy.header.broker]:
-            sending = self._forwarded(copy.header, picked)
+            sending = self.forwarded(copy.header, picked)
             for arc, step in sending:
                 if step not in copies:
                     copies[step] = self._crossed(copy, arc, step, published_topic)
             yield {copies[step] for _, step in sending}, deprives
 
-    def _forwarded(self, header, arcs):
+    def forwarded(self, header, arcs):
         """Apply the filters and the loop prevention of the picked links."""
         guard, sending, served = self.guards[header.broker], [], set()
         for arc in arcs:

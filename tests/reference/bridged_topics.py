@@ -31,8 +31,9 @@ def _levels_match(syntax, wanted, levels):
     if not wanted:
         return not levels
     if wanted[0] == MANY_LEVELS[syntax] and (syntax == "amqp" or len(wanted) == 1):
-        fewest = 1 if syntax == "nats" else 0
-        return any(_levels_match(syntax, wanted[1:], levels[taken:]) for taken in range(fewest, len(levels) + 1))
+        if syntax == "nats":
+            return levels not in ([], [""])
+        return any(_levels_match(syntax, wanted[1:], levels[taken:]) for taken in range(len(levels) + 1))
     if not levels or wanted[0] not in (ONE_LEVEL[syntax], levels[0]):
         return False
     return _levels_match(syntax, wanted[1:], levels[1:])

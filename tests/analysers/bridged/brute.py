@@ -1,4 +1,4 @@
-"""A brute-force oracle for bridged topologies. It follows every copy of one message and does not use momlint."""
+"""Random links with rich filters for the tests of the engines, and the copies that the reference sends over them."""
 
 from __future__ import annotations
 
@@ -11,51 +11,11 @@ from typing import Any
 
 import yaml
 
-SEPARATORS = {"mqtt": "/", "amqp": ".", "nats": ".", "jms": ".", "kafka": "."}
+from tests.reference.bridged_flow import Header, Network
+from tests.reference.bridged_topics import SEPARATORS, Filter
+
 #: A topic that grows by more characters than this is assumed to grow without limit.
 LONGEST = 32
-
-
-@lru_cache(maxsize=100_000)
-def matches(syntax: str, pattern: str, topic: str) -> bool:
-    """Return whether a filter matches a topic, using a regular expression."""
-    if syntax == "kafka":
-        signs = {"*": ".*", "?": "."}
-        return re.fullmatch("".join(signs.get(sign, re.escape(sign)) for sign in pattern), topic, re.DOTALL) is not None
-    separator = re.escape(SEPARATORS[syntax])
-    words = pattern.split(SEPARATORS[syntax])
-    if syntax == "mqtt" and topic.startswith("$") and words[0] in ("+", "#"):
-        return False
-    word = f"[^{separator}]*"
-    text = ""
-    for number, level in enumerate(words):
-        last = number == len(words) - 1
-        join = separator if number else ""
-        if syntax == "mqtt" and level == "#" and last:
-            # The level itself and all below it.
-            text += f"({join}.*)?" if number else ".*"
-        elif syntax == "mqtt":
-            text += join + (word if level == "+" else re.escape(level))
-        elif syntax == "amqp" and level == "#":
-            return _amqp(words, topic.split("."))
-        elif syntax == "amqp":
-            text += join + (word if level == "*" else re.escape(level))
-        elif syntax == "jms" and level == ">" and last:
-            # In ActiveMQ, this matches the name itself and everything below it.
-            text += f"({join}.*)?" if number else ".*"
-        elif level == ">" and last:
-            text += join + ".+" if number else ".+"
-        else:
-            text += join + (word if level == "*" else re.escape(level))
-    return re.fullmatch(text, topic, re.DOTALL) is not None
-
-
-def _amqp(pattern: list[str], topic: list[str]) -> bool:
-    if not pattern:
-        return not topic
-    if pattern[0] == "#":
-        return any(_amqp(pattern[1:], topic[skip:]) for skip in range(len(topic) + 1))
-    return bool(topic) and pattern[0] in ("*", topic[0]) and _amqp(pattern[1:], topic[1:])
 
 
 @dataclass
@@ -77,144 +37,45 @@ def parsed(text: str) -> dict[str, Any]:
     return dict(yaml.load(text, yaml.CSafeLoader))
 
 
-def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
-    """Publish one message at `broker` and follow up to `most` copies."""
+@lru_cache(maxsize=4)
+def _network_of(text: str) -> Network:
+    """Return the reference's network. Only the list ``subscriptions`` creates demand."""
     topology = parsed(text)
-    syntax = topology["routing"].get("syntax", "mqtt")
-    brokers = {str(name): (about or {}) for name, about in topology["brokers"].items()}
-    whole = topology["routing"].get("guard", {})
+    brokers = {name: about or {} for name, about in topology["brokers"].items()}
+    links = []
+    for number, link in enumerate(topology.get("links") or []):
+        links.append({"id": number} | {key: value for key, value in link.items() if value is not None})
+    syntax, subscriptions = topology["routing"].get("syntax", "mqtt"), None
+    if "subscriptions" in topology:
+        subscriptions = [
+            (item["at"], Filter(brokers[item["at"]].get("prefix", "") + item["filter"], syntax, syntax))
+            for item in topology["subscriptions"]
+        ]
+    return Network(topology | {"brokers": brokers, "links": links}, subscriptions=subscriptions)
 
-    def guard(name: str, key: str) -> Any:
-        return brokers[name].get("guard", {}).get(key, whole.get(key))
 
-    arcs = []
-    for index, link in enumerate(topology.get("links") or []):
-        ends = link.get("between") or [link["from"], link["to"]]
-        ways = [tuple(ends), tuple(reversed(ends))] if "between" in link else [tuple(ends)]
-        connection = ("named", link["connection"]) if "connection" in link else ("own", index)
-        for tail, head in ways:
-            counter = str(link.get("counter", ""))
-            default_limit = None if counter else guard(str(tail), "hops")
-            limit = link.get("max_hops", default_limit)
-            free = bool(link.get("unguarded") or link.get("forgets"))
-            limit = None if free else limit
-            arcs.append((index, str(tail), str(head), link.get("topics"), connection, limit, free, counter))
-
-    def identity(name: str, attribute: str | None) -> str | None:
-        """Return a broker's name in the visited set, or None if it has no loop detection."""
-        if attribute in (None, "none"):
-            return None
-        value = brokers[name].get(attribute) if attribute in ("site", "address") else None
-        return str(value) if value is not None else name
-
-    def has_demand(link: dict[str, Any], at: str, called: str, sender: str, left: int) -> bool:
-        """Return whether a subscription is in range of a link that delivers to `at`, without passing `sender`."""
-        left = min(left, link["demand_hops"])
-        if at == sender or not left:
-            return False
-        for need in topology["subscriptions"]:
-            if need["at"] == at and matches(syntax, brokers[at].get("prefix", "") + need["filter"], called):
-                return True
-        for index, tail, head, entries, *_ in arcs:
-            onward = topology["links"][index]
-            name = passed(syntax, entries, called, onward.get("syntax")) if tail == at else None
-            if name is not None and ("demand_hops" not in onward or has_demand(onward, head, name, sender, left - 1)):
-                return True
-        return False
-
-    found = Found()
-    start: Any = (broker, topic, {}, (), None, None)
-    most_hops = limit_of(arcs)
-    stack: list[tuple[Any, frozenset[Any]]] = [(start, frozenset({_key(start, most_hops)}))]
-    copies = 0
-    while stack:
-        (at, called, hops, been, by, over), path = stack.pop()
-        if over is not None:
-            found.arrivals[at, called] += 1
-            copies += 1
-            if copies > most:
+def published(text: str, broker: str, topic: str, most: int = 300) -> Found:
+    """Publish one message at `broker` and follow up to `most` copies. Ignore choices and deduplication."""
+    network, found = _network_of(text), Found()
+    paths = [(Header(broker, topic),)]
+    while paths:
+        path = paths.pop()
+        header = path[-1]
+        if len(path) > 1:
+            found.arrivals[header.broker, header.topic] += 1
+            if found.arrivals.total() > most:
                 found.many = True
                 return found
-            if brokers[at].get("transit") is False:
+            if not network.relays(header.broker):
                 continue
-        carried = set()
-        for index, tail, head, entries, connection, limit, free, counter in arcs:
-            if tail != at or (limit is not None and hops.get(counter, 0) + 1 > limit):
-                continue
-            link = topology["links"][index]
-            after = passed(syntax, entries, called, link.get("syntax"))
-            asks = after is not None and "demand_hops" in link and "subscriptions" in topology
-            if asks and not has_demand(link, head, after, at, link["demand_hops"]):
-                continue
-            if guard(at, "once") and not link.get("forgets"):
-                if (head, after) in carried:
-                    continue
-                carried.add((head, after))
-            split = guard(at, "split_horizon")
-            if (split == "connection" and connection == by) or (split == "link" and index == over):
-                continue
-            own = identity(head, guard(head, "visited"))
-            left = (*been, at)
-            if not free and own is not None and own in {identity(broker, guard(broker, "visited")) for broker in left}:
-                continue
-            if after is None:
-                continue
-            if len(after) > len(topic) + LONGEST:
+        for _, step in network.forwarded(header, network.leaving[header.broker]):
+            if len(step.header.topic) > len(topic) + LONGEST:
                 found.grows = True
-                continue
-            # A shovel does not count as a hop or add to the visited set.
-            further = {**hops, counter: hops.get(counter, 0) + 1}
-            state = (head, after, hops, been, "by", -1) if free else (head, after, further, left, connection, index)
-            if link.get("forgets"):
-                state = (head, after, {}, (), connection, index)
-            if link.get("echo"):
-                state = (*state[:4], "by", -1)
-            key = _key(state, most_hops)
-            if key in path:
+            elif step.header in path[1:]:
                 found.loops = True
-                continue
-            stack.append((state, path | {key}))
+            else:
+                paths.append((*path, step.header))
     return found
-
-
-def limit_of(arcs: list[Any]) -> int:
-    """Return the highest hop limit of any arc."""
-    return max((limit for *_, limit, _, _ in arcs if limit is not None), default=0)
-
-
-def _key(state: Any, most: int) -> Any:
-    at, called, hops, been, by, over = state
-    counted = frozenset((name, min(count, most + 1)) for name, count in hops.items())
-    return at, called, counted, frozenset(been), by, over
-
-
-def respelt(topic: str, source: str, target: str, syntax: str) -> str:
-    """Translate a topic between two syntaxes. Kafka spells a topic as the topology's `syntax` does."""
-    old, new = (SEPARATORS[syntax if name == "kafka" else name] for name in (source, target))
-    return topic.replace(old, new)
-
-
-def passed(syntax: str, entries: list[dict[str, Any]] | None, topic: str, own: str | None = None) -> str | None:
-    """Return the topic after a link's first matching entry, or None if the link blocks it.
-
-    The topics are in the topology's `syntax`, and the entries are in the link's `own` syntax.
-    """
-    if entries is None:
-        return topic
-    own = own or syntax
-    topic = respelt(topic, syntax, own, syntax)
-    for entry in entries:
-        if matches(own, entry["filter"], topic):
-            if entry.get("deny"):
-                return None
-            if "to" in entry:
-                return respelt(entry["to"], entry.get("to_syntax", own), syntax, syntax)
-            strip = entry.get("strip", "")
-            add = str(entry.get("add", ""))
-            if strip and topic.startswith(strip) and (add or topic != strip):
-                topic = topic[len(strip) :]
-            return respelt(add + topic, own, syntax, syntax)
-    return None
 
 
 WORDS = ["a", "b", "ab"]

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter
 
 from momlint.analysers.bridged.model.form import Relay
-from tests.analysers.bridged.brute import Found, matches
+from tests.analysers.bridged.brute import Found
+from tests.reference.bridged_topics import matches
 
 #: A topology with more message states than this is replaced, because brute force would be slow.
 MAX_STATES = 600

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import NamedTuple
 
-from tests.analysers.bridged.brute import matches
+from tests.reference.bridged_topics import matches
 
 #: One topic for each class that the filters distinguish.
 TOPICS = ("a/x", "a/y", "b/x", "c/x", "d")

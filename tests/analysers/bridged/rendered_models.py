@@ -20,8 +20,9 @@ from momlint.cli import topologies
 from momlint.findings import Severity
 from momlint.lint import Options
 from momlint.run.reading import ReadingOptions
-from tests.analysers.bridged.brute import GENERATORS, SEPARATORS, random_filter
+from tests.analysers.bridged.brute import GENERATORS, random_filter
 from tests.analysers.routed.engines.nusmv import nusmv
+from tests.reference.bridged_topics import SEPARATORS
 from tests.support.checking import lint_files
 from tests.support.timing import HANG_SECONDS, scaled
 

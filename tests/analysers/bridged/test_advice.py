@@ -11,7 +11,8 @@ import pytest
 import yaml
 
 from momlint.lint import Options, lint_bytes
-from tests.analysers.bridged.brute import SEPARATORS, published, random_overlay
+from tests.analysers.bridged.brute import published, random_overlay
+from tests.reference.bridged_topics import SEPARATORS
 from tests.support.budget import ALL
 from tests.support.checking import lint_files
 from tests.support.paths import TESTS

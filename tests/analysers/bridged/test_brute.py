@@ -11,8 +11,9 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.graph import compute_outcome
-from tests.analysers.bridged.brute import GENERATORS, matches, published, random_filter, random_topic
+from tests.analysers.bridged.brute import GENERATORS, published, random_filter, random_topic
 from tests.analysers.bridged.engines import by_graph, by_smt, holds, topology_of
+from tests.reference.bridged_topics import matches
 from tests.support.budget import ALL
 
 A_BLOCK = 25

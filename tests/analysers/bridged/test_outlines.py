@@ -29,9 +29,10 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.outlines import Outlines
 from momlint.analysers.bridged.search.following import Follower
 from momlint.lint import Options
-from tests.analysers.bridged.brute import matches, published
+from tests.analysers.bridged.brute import published
 from tests.analysers.bridged.engines import topology_of
 from tests.analysers.bridged.estates import random_estate
+from tests.reference.bridged_topics import matches
 from tests.run.workers.reports import rendered
 from tests.support.budget import ALL
 from tests.support.checking import lint_files

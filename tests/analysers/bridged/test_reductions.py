@@ -15,11 +15,12 @@ from momlint.analysers.bridged.loops.causes import duplicates_of
 from momlint.analysers.bridged.loops.traffic import TrafficIndex
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from tests.analysers.bridged.brute import GENERATORS, Found, matches, parsed, published, random_filter, random_topic
+from tests.analysers.bridged.brute import GENERATORS, Found, parsed, published, random_filter, random_topic
 from tests.analysers.bridged.duplicates import MAX_STATES, is_duplicated, receives
 from tests.analysers.bridged.engines import topology_of
 from tests.analysers.bridged.fleets import random_fleet, simulate
 from tests.analysers.bridged.following_advice import check, follow_all
+from tests.reference.bridged_topics import matches
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow

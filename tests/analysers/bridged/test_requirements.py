@@ -18,6 +18,7 @@ from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Qu
 from momlint.base.errors import ReplayError
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.factory import FACTORY, relay_from, with_requirement
+from tests.reference.bridged_topics import matches
 from tests.support.budget import ALL
 from tests.support.repositories import verdict
 
@@ -161,7 +162,7 @@ def test_random_requirements_agree_with_the_oracle_and_the_solver(generate, monk
         def arrives(spots, broker, topic, entry=entry, syntax=syntax):
             names = [name for at, name in spots if at == broker]
             wanted = entry.get("arrives_as")
-            return any(brute.matches(syntax, wanted, name) for name in names) if wanted else topic in names
+            return any(matches(syntax, wanted, name) for name in names) if wanted else topic in names
 
         for loss in result.lost:
             topic = relay.language.text(loss.topic)
@@ -176,7 +177,7 @@ def test_random_requirements_agree_with_the_oracle_and_the_solver(generate, monk
         }
         leaked = {(n, broker) for (_, broker), bits in result.leaked.items() for n in members_of(bits)}
         topics = {brute.random_topic(rng, syntax) for _ in range(40)}
-        for topic in (topic for topic in sorted(topics) if brute.matches(syntax, key, topic)):
+        for topic in (topic for topic in sorted(topics) if matches(syntax, key, topic)):
             for source in entry["publishers"]:
                 if (spots := copies(source, topic)) is None:
                     continue

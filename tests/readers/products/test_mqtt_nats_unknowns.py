@@ -12,8 +12,8 @@ from momlint.readers.products.reading import read_config
 from momlint.readers.products.registry import kind_of
 from momlint.source.files import File
 from momlint.source.gaps import Effect, has_effect
-from tests.analysers.bridged.brute import matches
 from tests.readers.products.memory_files import MemoryFiles, read_bytes
+from tests.reference.bridged_topics import matches
 from tests.support.repositories import check, codes, mosquitto, write
 
 BRIDGE = "connection up\naddress hub\ntopic a/# out\n"

@@ -13,7 +13,8 @@ import pytest
 import yaml
 
 from momlint.lint import Options, lint_bytes
-from tests.analysers.bridged.brute import Found, matches, published, random_filter, random_overlay, random_topic
+from tests.analysers.bridged.brute import Found, published, random_filter, random_overlay, random_topic
+from tests.reference.bridged_topics import matches
 from tests.support.budget import ALL
 from tests.tools.fixing.damaged_tables import fix
 

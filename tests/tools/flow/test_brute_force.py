@@ -18,8 +18,9 @@ from momlint.tools.diff.network import comparable_relays
 from momlint.tools.flow.causes import explain
 from momlint.tools.flow.message import TracedMessage
 from momlint.tools.flow.spread import travelling
-from tests.analysers.bridged.brute import GENERATORS, SEPARATORS, matches, published, random_filter, random_topic
+from tests.analysers.bridged.brute import GENERATORS, published, random_filter, random_topic
 from tests.analysers.bridged.engines import topology_of
+from tests.reference.bridged_topics import SEPARATORS, matches
 from tests.support.budget import ALL
 from tests.tools.flow.traced import traced
 

@@ -15,10 +15,10 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import ConfigScalar, Items, Map, Value
 from momlint.readers.products.mqtt.hocon_syntax import read_hocon
 from momlint.readers.products.text import read_text
-from tests.analysers.bridged.brute import matches
 from tests.readers.products.judging import copies, relay_of_files
 from tests.readers.products.memory_files import read_bytes
 from tests.readers.products.told import codes, verdict
+from tests.reference.bridged_topics import matches
 from tests.support.budget import examples
 from tests.support.checking import lint_files
 

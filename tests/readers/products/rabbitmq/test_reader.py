@@ -14,7 +14,6 @@ from momlint.findings import Report, Severity
 from momlint.lint import Options
 from momlint.model.network.topics import covered, example, matches, normal, shared
 from momlint.readers.products.rabbitmq.model import Rabbit
-from tests.analysers.bridged.brute import matches as brute_matches
 from tests.analysers.bridged.brute import random_filter
 from tests.readers.products.memory_files import read_bytes
 from tests.readers.products.rabbitmq.definitions import (
@@ -31,6 +30,7 @@ from tests.readers.products.rabbitmq.definitions import (
     upstream,
 )
 from tests.readers.products.told import told as findings_of
+from tests.reference.bridged_topics import matches as brute_matches
 from tests.support.checking import lint_files
 
 
