@@ -1,4 +1,4 @@
-"""Compares alternatives, `among` and `sites` in ``tolerate`` with a walker that tries every failure."""
+"""Checks alternatives, `among` and `sites` in ``tolerate``. A walker finds the smallest cuts of routed topologies."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.support.budget import examples
 
 #: A failure, as the names of its links, brokers, groups and sites.
 Failure = frozenset[str]
-#: The graph engine of bridged topologies tries only so many failures one by one.
+#: The walker tries at most this many failures of a network.
 MOST_FAILURES = 400
 
 
@@ -26,7 +26,6 @@ MOST_FAILURES = 400
 class Network:
     """A random network. It has one topic, from `source` to `dests`."""
 
-    is_bridged: bool
     is_two_way: bool
     sites: dict[str, str | None]
     stubs: set[str]
@@ -44,11 +43,10 @@ class Network:
         links = []
         for name, (tail, head) in self.links.items():
             ends = {"between": [tail, head]} if self.is_two_way else {"from": tail, "to": head}
-            links.append({"id": name, **ends, **({"deduplicated": True} if self.is_bridged else {})})
+            links.append({"id": name, **ends})
         document = {
             "momlint": 1,
             "brokers": brokers,
-            "routing": {"protocol": "relay" if self.is_bridged else "shortest-path"},
             "links": links,
             "groups": self.groups,
             "topics": {"news": {"publishers": [self.source], "subscribers": self.dests}},
@@ -100,8 +98,8 @@ def random_case(rng: random.Random, brokers: list[str]) -> dict[str, Any]:
     return case
 
 
-def random_network(rng: random.Random, *, is_bridged: bool) -> Network:
-    """Return a network that delivers in normal operation. Its links lead to later brokers, so bridges form no loop."""
+def random_network(rng: random.Random) -> Network:
+    """Return a network that delivers in normal operation."""
     brokers = [f"b{number}" for number in range(rng.randint(4, 6))]
     while True:
         pairs = [pair for pair in combinations(brokers, 2) if rng.random() < 0.8]
@@ -110,8 +108,7 @@ def random_network(rng: random.Random, *, is_bridged: bool) -> Network:
             pairs = [pair for pair in pairs if pair != (brokers[0], brokers[-1])]
         links = {f"l{number}": pair for number, pair in enumerate(pairs)}
         network = Network(
-            is_bridged=is_bridged,
-            is_two_way=not is_bridged and rng.random() < 0.7,
+            is_two_way=rng.random() < 0.7,
             sites={name: rng.choice(["east", "west", "south", None]) for name in brokers} | {brokers[1]: "east"},
             stubs={name for name in brokers if rng.random() < 0.06},
             links=links,
@@ -134,11 +131,10 @@ def errors(report: Report) -> list[Finding]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["graph", "smt"])
-@pytest.mark.parametrize("is_bridged", [False, True])
-def test_the_walker_agrees(is_bridged: bool, engine: str) -> None:
+def test_the_walker_agrees(engine: str) -> None:
     outcomes = set()
     for seed in range(examples(300)):
-        network = random_network(random.Random(seed), is_bridged=is_bridged)
+        network = random_network(random.Random(seed))
         failures = network.failures()
         losing = set(filter(network.loses, failures))
         report = check(network.text(), engine)

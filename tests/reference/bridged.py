@@ -84,7 +84,9 @@ class Reference:
         self.declares_publishers = bool(self.publishers)
         self.topics = self._example_topics()
         if not self.declares_publishers:
-            self.publishers = [Client(broker, None, has_prefix=False) for broker in document["brokers"]]
+            # Any broker may then publish any topic, except an external one, of which nothing is known.
+            origins = [name for name, broker in document["brokers"].items() if not broker.get("external")]
+            self.publishers = [Client(origin, None, has_prefix=False) for origin in origins]
         self.normal = Scenario(self, frozenset())
 
     def filter_of(self, key):
@@ -347,9 +349,9 @@ class Scenario:
         for subscriber in reference.subscribers:
             if subscriber in expecting:
                 continue
-            # Without declared publishers, any broker may publish, but only `local` is content with its own.
+            # Without declared publishers, its own broker is enough only if it is `local`, or if no other can publish.
             publishers = reference.publishers
-            if not (reference.declares_publishers or subscriber.is_local):
+            if not (reference.declares_publishers or subscriber.is_local or len(publishers) == 1):
                 publishers = [publisher for publisher in publishers if publisher.home != subscriber.home]
             messages = [(publisher, topic) for publisher in publishers for topic in reference.messages[publisher]]
             # One message must arrive under every pick and order.

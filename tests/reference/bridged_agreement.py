@@ -96,9 +96,9 @@ def _view(document, seed, report):
     with open("page.html", encoding="utf-8") as file:
         page = json.loads(re.search(r'<script id="data"[^>]*>(.*?)</script>', file.read(), re.DOTALL)[1])
     lines = [] if page["status"] == report.verdict.status else ["has another verdict"]
-    losing = {
-        topic for finding in _normal_faults(report, "MOM803") if finding.affected for topic in finding.affected.topics
-    }
+    # A subscription that gets nothing from anywhere has no route to draw.
+    losses = [finding for finding in _normal_faults(report, "MOM803") if finding.witness.source and finding.affected]
+    losing = {topic for finding in losses for topic in finding.affected.topics}
     for requirement in page["requirements"]:
         if "usual" in requirement:
             results = {requirement["usual"][0], *(result[0] for result in requirement["others"].values())}

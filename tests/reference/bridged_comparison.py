@@ -106,17 +106,18 @@ def disagreements(document, report):
         lines += [f"missed {kind}" for kind in sorted(expected - reported) if not HIDDEN_BY.get(kind, set()) & reported]
         if not (is_proved or faults or has_advice or lines):
             lines.append(f"sound file is {report.verdict.status.value}")
+    # MOM503 reports a colour that cuts every route, and only puts the entries in doubt.
+    cuts_all = any(finding.code == "MOM503" and kinds_of(finding) for finding in report.findings)
+    warnings = WARNINGS | {"cut"} if cuts_all else WARNINGS
     for key, states in entry_states(document, report).items():
-        lines += _entry_disagreements(
-            {fault.kind for fault in faults if fault.entry == key}, states, bool(faults) or has_advice
-        )
+        kinds = {fault.kind for fault in faults if fault.entry == key}
+        lines += _entry_disagreements(kinds, kinds - warnings, states, bool(faults) or has_advice)
     return [*dict.fromkeys(lines)]
 
 
-def _entry_disagreements(kinds, states, may_be_doubted):
-    errors = kinds - WARNINGS
+def _entry_disagreements(kinds, errors, states, may_be_doubted):
     if "fails" in states:
-        return [] if errors else ["an entry fails without a fault"]
+        return [] if kinds - WARNINGS else ["an entry fails without a fault"]
     if kinds and states == {"holds"}:
         return [f"an entry holds despite {' and '.join(sorted(kinds))}"]
     if "undecided" in states:
