@@ -175,7 +175,7 @@ def _scope(report: Report, *, is_brief: bool = False) -> Iterator[str]:
         yield " ".join([f"Scope: {next(iter(scopes.values()))}.", *remarks])
     if brokers := report.verdict.unprotected:
         names = listed(brokers) if is_brief else listed(brokers, len(brokers))
-        yield f"Unprotected: {names}. A route with an end there is exempt if a tolerated failure cuts it."
+        yield f"Unprotected: {names}. A route with an end there is exempt if a tolerated failure cuts that end off."
 
 
 def _delivery_scopes(report: Report) -> dict[str, str]:

@@ -12,7 +12,7 @@ verdict:
 why: >-
   `tolerate` requires the network to survive the failure, but no scenario in `failures.colours` describes it. When it
   occurs, the brokers have no routes to switch to. With recovery tables, normal operation needs a failure scenario too.
-  The rule does not apply if routes heal and no recovery table is declared.
+  Without recovery tables, the rule applies only if routes do not heal and something fails in a declared scenario.
 remedy: >-
   Run `momlint plan` to generate the missing scenarios and their routes, or lower `tolerate`.
 mend: >-

@@ -3,16 +3,17 @@ id: cut-beyond-uplink
 title: A failure cuts the route of an unprotected broker beyond its uplink
 severity: warning
 since: "0.6.0"
+yields_to:
+  MOM502: [element]
 verdict:
   fault: cut beyond an uplink
   faults: cuts beyond an uplink
   doubts: [fault-tolerance]
   withdrawn_by: [more-routes]
 why: >-
-  `failures.unprotected` accepts that a site loses its uplink or its hub. In this tolerated failure the site keeps both,
-  and the network behind them has no path. No route between protected brokers shows that, so momlint withholds the
-  proof. The rule reports one failure at a time. It does not follow clients that fail over, and it may miss a
-  combination of failures, or a failure in a large bridged topology.
+  `failures.unprotected` accepts that a site is cut off from every protected broker that relays. In this tolerated
+  failure the site still reaches such a broker, but its route has no path. No route between protected brokers may show
+  that, so momlint withholds the proof. The rule also follows clients that fail over. It shows one failure at a time.
 remedy: >-
   Add a path that avoids the failed elements. If the hub may be cut off together with its sites, list it too.
 mend: >-

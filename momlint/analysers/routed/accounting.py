@@ -54,6 +54,7 @@ def needed_rules(context: CheckContext) -> list[str]:
         "MOM402": topology.needs_all_colours and (has_tolerance or context.rows_are_recovery),
         "MOM502": has_tolerance or (has_colours and context.keeps),
         "MOM503": has_tolerance or has_colours,
+        "MOM510": bool(topology.unprotected),
     }
     return [code for code, is_needed in needed.items() if is_needed]
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import product
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -19,6 +20,7 @@ from momlint.analysers.routed.overlay.elements import Elements, cut_pairs, with_
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds
 from momlint.analysers.routed.questions.failures import Smallest
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.analysers.routed.recovery.colours import FailedElements
@@ -99,27 +101,39 @@ class _FailoverSearch:
         homes = self._homes[:, moved]
         ends = np.array(placed_ends(overlay, colours, homes[0], homes[1], self._topology.takeover))
         needs_path = (ends >= 0).all(axis=0) & (ends[0] != ends[1])
-        unprotected = list(self._topology.unprotected)
-        is_exempt = (np.isin(homes, unprotected) & np.isin(ends, unprotected)).any(axis=0)
+        listed = UnprotectedEnds.of(overlay, self._topology.unprotected)
+        is_unprotected = listed.sources[homes] & listed.sources[ends]
         working = with_arcs(overlay, live_arcs(overlay, 0))
 
-        asked = _with_pairs(working, ends[:, needs_path & ~is_exempt])
-        while links := self._smallest(asked, tolerate):
-            if not self._cuts_left:
-                raise _TooManyError
-            self._cuts_left -= 1
-            yield links
-            is_cut = cut_pairs(asked, elements, links, np.ones(asked.pair_source.size, np.bool_))
-            asked = replace(asked, pair_source=asked.pair_source[~is_cut], pair_dest=asked.pair_dest[~is_cut])
+        # A listed broker may serve a protected end, so each combination of protected and unprotected ends is apart.
+        for at_source, at_dest in product((False, True), repeat=2):
+            is_asked = needs_path & (is_unprotected[0] == at_source) & (is_unprotected[1] == at_dest)
+            exempting = UnprotectedEnds(listed.core, listed.sources & at_source, listed.dests & at_dest)
+            yield from self._cuts(
+                _with_pairs(working, ends[:, is_asked]), tolerate, exempting if at_source or at_dest else None
+            )
 
         # MOM205 needs one example for each item that exempts a route.
         for brokers in list(self._idle_items):
             is_named = (np.isin(homes, brokers) | np.isin(ends, brokers)).any(axis=0)
-            if links := self._smallest(_with_pairs(working, ends[:, needs_path & is_exempt & is_named]), tolerate):
+            is_named &= needs_path & is_unprotected.any(axis=0)
+            if links := self._smallest(_with_pairs(working, ends[:, is_named]), tolerate):
                 self._idle_items.remove(brokers)
                 yield links
 
-    def _smallest(self, overlay: Overlay, tolerate: Tolerate) -> tuple[int, ...]:
+    def _cuts(self, asked: Overlay, tolerate: Tolerate, ends: UnprotectedEnds | None) -> Iterator[tuple[int, ...]]:
+        """Yield sets of links until each pair that can be cut without an exemption is cut by one."""
+        while links := self._smallest(asked, tolerate, ends):
+            if not self._cuts_left:
+                raise _TooManyError
+            self._cuts_left -= 1
+            yield links
+            is_cut = cut_pairs(asked, self._elements, links, np.ones(asked.pair_source.size, np.bool_))
+            if ends is not None:
+                is_cut &= ~ends.exempt_pairs(asked, self._elements, links)
+            asked = replace(asked, pair_source=asked.pair_source[~is_cut], pair_dest=asked.pair_dest[~is_cut])
+
+    def _smallest(self, overlay: Overlay, tolerate: Tolerate, ends: UnprotectedEnds | None = None) -> tuple[int, ...]:
         """Return the first links that disconnect a required pair, or none."""
         if not overlay.pair_source.size:
             return ()
@@ -127,7 +141,7 @@ class _FailoverSearch:
         self._arcs_left -= size
         if self._arcs_left < 0:
             raise _TooManyError
-        answer = smallest(overlay, self._elements, tolerate, most_work=size * _WORK_PER_ARC)
+        answer = smallest(overlay, self._elements, tolerate, most_work=size * _WORK_PER_ARC, ends=ends)
         if isinstance(answer, QueryUndecided):
             raise _TooManyError
         return answer.failed if isinstance(answer, Smallest) else ()

@@ -18,7 +18,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.latency import timings
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.analysers.routed.overlay.unprotected import cut_off
+from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.base.decimals import decimal_of
 from momlint.findings.change_records import Overrun
 
@@ -142,7 +142,7 @@ class RouteOutcomes:
 
     def cut_off(self, colour: int) -> NDArray[np.bool_]:
         """Return the mask of the ``lost`` routes that ``failures.unprotected`` exempts in a colour."""
-        return cut_off(self.topology, self.overlay, colour, self.routes)
+        return unprotected_cuts(self.topology, self.overlay, colour, self.routes).exempt
 
     def late(self, colour: int) -> NDArray[np.bool_]:
         """Return the mask of the routes whose `outcome` in a colour is ``late``."""

@@ -74,7 +74,7 @@ def _is_proved(context: CheckContext, silent: Set[str]) -> bool:
         return False
     if not topology.takeover:
         return True
-    return context.causes.asked_failover and not context.causes.lost_after_failover.size
+    return context.causes.asked_failover and not context.causes.after_failover.lost.size
 
 
 def _derives_delivery(context: CheckContext) -> bool:

@@ -168,7 +168,8 @@ def _with_cut_note(text: str, language: str, overlay: Overlay) -> str:
 
     if not has_cut_route(overlay):
         return text
-    return with_note(text, language, "A route without a working path fails in this model, even if you ignore MOM506.")
+    note = "A route without a working path fails in this model, even if you ignore MOM506 or an end is unprotected."
+    return with_note(text, language, note)
 
 
 def _covered_by_paths(topology: Topology) -> set[str]:

@@ -583,7 +583,8 @@ class Topology:
     def needs_all_colours(self) -> bool:
         """Return whether each tolerated failure needs a colour. Routes that heal without recovery tables need none."""
         has_recovery = self.recovery_rows is not None or self.recovery_file is not None
-        return self.colours_declared and (has_recovery or not self.heals)
+        has_failures = any(colour.has_failures or colour.incomplete for colour in self.colours)
+        return self.colours_declared and (has_recovery or (has_failures and not self.heals))
 
 
 def _below(place: Place, *route: str | int) -> Place:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, cached_property, partial
+from itertools import compress
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -21,6 +22,7 @@ from momlint.analysers.routed.overlay.following import reached_from, walk
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.analysers.routed.query_runner import QUESTION_SECONDS
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
 from momlint.analysers.routed.walk_ends import end_of, have_failed, link_of, served_ends
@@ -114,8 +116,8 @@ def draw(
     tracer = _PathTracer(loaded, picture, overlay, needs, order=colours, places=places, most=sight.most)
     results = tracer.run(witnessed, topics, sight.before)
     for number, state in enumerate(picture.states):
-        if state.is_tolerated and topology.unprotected:
-            picture.states[number] = state._replace(cut_off=_cut_off(picture, topology, number))
+        if state.is_tolerated and topology.unprotected and colours[number] >= 0:
+            picture.states[number] = state._replace(cut_off=_cut_off(picture, topology, overlay, colours[number]))
     if results is not None:
         results.add_requirements(records)
     if len(records) > MAX_REQUIREMENTS:
@@ -169,18 +171,11 @@ def _classify_states(picture: Picture, findings: Sequence[Finding], topology: To
             picture.states[number] = state._replace(accepts_cuts=True)
 
 
-def _cut_off(picture: Picture, topology: Topology, scenario: int) -> tuple[tuple[int, int], ...]:
-    """Return the ends of the routes that a tolerated failure cuts, and that have an unprotected end."""
-    is_down, routes = picture.states[scenario].brokers.__contains__, []
-    for pair in picture.pairs:
-        if pair.others.get(scenario, pair.usual).status != "cut" or pair.usual.status == "cut":
-            continue
-        ends = zip((pair.tail, pair.head), ROLES, strict=True)
-        if any(
-            {home, server_of(topology.takeover, home, role, is_down)} <= topology.unprotected for home, role in ends
-        ):
-            routes.append((pair.tail, pair.head))
-    return tuple(routes)
+def _cut_off(picture: Picture, topology: Topology, overlay: Overlay, colour: int) -> tuple[tuple[int, int], ...]:
+    """Return the ends of the routes that have a path in normal operation, and that a colour exempts as unprotected."""
+    ends = [(pair.tail, pair.head) for pair in picture.pairs if pair.usual.status != "cut"]
+    routes = np.array([overlay.keys.pair(*pair) for pair in ends], np.int64)
+    return tuple(compress(ends, unprotected_cuts(topology, overlay, colour, routes).exempt))
 
 
 def _with_takeovers(topology: Topology, state: DrawnScenario) -> DrawnScenario:

@@ -1,10 +1,11 @@
 """``failures.unprotected`` does not hide a single point of failure in the core."""
 
-import random
+import json
 
-import networkx as nx
 import pytest
 
+import momlint
+from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds
 from tests.analysers.unprotected.checking import checked
 
 
@@ -25,18 +26,6 @@ def estate(ends, shops, is_bridged):
     }
 
 
-def core_cuts(ends, shops, is_bridged):
-    """Return the failures after which a shop has a hub, but no path to `h0`."""
-    whole = nx.DiGraph(ends) if is_bridged else nx.Graph(ends)
-    after = {f"{tail}-{head}": nx.restricted_view(whole, [], [(tail, head)]) for tail, head in ends}
-    after |= {hub: nx.restricted_view(whole, [hub], []) for hub in whole if hub not in ("h0", *shops)}
-    return {
-        failure
-        for failure, graph in after.items()
-        if any(graph.degree(shop) and not nx.has_path(graph, shop, "h0") for shop in shops)
-    }
-
-
 @pytest.mark.parametrize("is_bridged", [False, True])
 def test_one_core_link_among_many_uplinks(is_bridged):
     shops = [f"s{number}" for number in range(20)]
@@ -50,17 +39,70 @@ def test_one_core_link_among_many_uplinks(is_bridged):
     assert [finding.code for finding in checked(topology, "graph").findings] == ["MOM502"]
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive(10)
-@pytest.mark.parametrize("is_bridged", [False, True])
-@pytest.mark.parametrize("seed", range(150))
-def test_random_cores_agree_with_a_path_search(seed, is_bridged):
-    rng = random.Random(seed)
-    hubs, shops, ends = [f"h{number}" for number in range(5)], ["s0", "s1"], []
-    for position, hub in enumerate(hubs[1:], 1):
-        ends += [(hub, parent) for parent in rng.sample(hubs[:position], min(position, rng.choice([1, 2, 2])))]
-    ends += [(shop, rng.choice(hubs)) for shop in shops]
-    report, expected = checked(estate(ends, shops, is_bridged), "graph"), core_cuts(ends, shops, is_bridged)
-    reported = {finding.witness.cut[0] for finding in report.findings if finding.code == "MOM510"}
-    assert reported <= expected
-    assert bool(reported) == bool(expected)
+def routed(links, topics, **failures):
+    """Return a routed topology. `links` and the routes of `topics` are written as ``a-b``."""
+    return {
+        "momlint": 1,
+        "brokers": sorted({broker for link in links.split() for broker in link.split("-")}),
+        "links": [{"id": link, "between": link.split("-")} for link in links.split()],
+        "topics": {
+            route: {"publishers": route.split("-")[:1], "subscribers": route.split("-")[1:]} for route in topics.split()
+        },
+        "failures": failures,
+    }
+
+
+def outcome(topology, engine):
+    """Return the code and the failure of each error and warning, and the topics that do not hold."""
+    report = checked(topology, engine)
+    findings = [(finding.code, finding.witness.cut) for finding in report.findings if finding.severity != "note"]
+    return findings, {entry.topic for entry in report.verdict.requirements if entry.state != "holds"}
+
+
+in_each_engine = pytest.mark.parametrize("engine", ["auto", "smt"])
+
+
+@in_each_engine
+def test_a_standby_must_reach_the_sites(engine):
+    failures = {
+        "tolerate": [{"links": 1}, {"brokers": 1, "among": ["office"]}],
+        "takeover": {"office": "spare"},
+        "unprotected": ["kiosk"],
+    }
+    links = "office-east office-west east-west kiosk-east"
+    behind_office = routed(f"{links} spare-office", "kiosk-office", **failures)
+    assert outcome(behind_office, engine) == ([("MOM510", ("office",))], {"kiosk-office"})
+    assert outcome(routed(f"{links} spare-west", "kiosk-office", **failures), engine) == ([], set())
+
+
+@in_each_engine
+def test_one_uplink_and_the_core_behind_the_other_may_fail_together(engine):
+    links = "office-east office-west kiosk-east kiosk-west till-office"
+    topology = routed(links, "kiosk-office till-office", tolerate={"links": 2}, unprotected=["kiosk", "till"])
+    assert outcome(topology, engine) == ([("MOM510", ("office-east", "office-west"))], {"kiosk-office"})
+
+
+@in_each_engine
+def test_a_failure_that_is_already_an_error_still_withholds_the_proof_of_a_site(engine):
+    topology = routed(
+        "office-east kiosk-east", "east-office kiosk-office", tolerate={"links": 1}, unprotected=["kiosk"]
+    )
+    assert outcome(topology, engine) == ([("MOM502", ("office-east",))], {"east-office", "kiosk-office"})
+
+
+@in_each_engine
+def test_a_protected_dead_end_behind_a_site_belongs_to_the_core(engine):
+    topology = routed("office-kiosk kiosk-store", "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk"])
+    assert outcome(topology, engine) == ([("MOM510", ("office-kiosk",))], {"kiosk-office"})
+
+
+@in_each_engine
+def test_a_listed_hub_on_the_way_to_a_site_is_no_empty_item(engine):
+    topology = routed("office-east kiosk-east", "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk", "east"])
+    assert outcome(topology, engine) == ([], set())
+
+
+def test_the_solver_notices_a_cut_that_the_graph_engine_takes_for_exempt(monkeypatch):
+    monkeypatch.setattr(UnprotectedEnds, "cut_off", lambda ends, overlay, colour: (ends.sources, ends.dests))
+    topology = routed("office-east kiosk-east", "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk"])
+    assert {finding.code for finding in momlint.check_text(json.dumps(topology)).findings} == {"MOM902"}

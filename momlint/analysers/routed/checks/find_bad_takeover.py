@@ -198,7 +198,7 @@ def _blamed_end(context: CheckContext, lost: _Lost) -> int:
 
 def lost_pairs(context: CheckContext) -> NDArray[np.int64]:
     """Return the required pairs that lose delivery after a failover, as ``source * n + dest``."""
-    _, home_source, home_dest, _, _ = context.causes.lost_after_failover
+    _, home_source, home_dest, _, _ = context.causes.after_failover.lost
     return distinct(context.overlay.keys.pair(home_source, home_dest))
 
 
@@ -207,7 +207,7 @@ def _lost(context: CheckContext) -> list[_Lost]:
 
     If a topic needs the same broker pair without failover, the rule that identifies the faulty route reports it.
     """
-    lost = context.causes.lost_after_failover
+    lost = context.causes.after_failover.lost
     if lost.size:
         colour, _, _, source, dest = lost
         by_rows = np.union1d(np.setdiff1d(context.broken, context.cut), context.static_route_failures)

@@ -10,7 +10,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
@@ -117,22 +117,38 @@ def _cut_by_single_failures(context: CheckContext, tolerate: Tolerate) -> NDArra
 
 
 def disconnecting_combinations(context: CheckContext, promise: Tolerate) -> list[tuple[int, ...]]:
-    """Return the smallest failure combinations that disconnect topics which survive every single failure.
-
-    Each combination affects topics that the earlier ones do not. All searches share one time limit. If one gives up,
-    each remaining topic gets its own search, and only the topics whose own search gives up are undecided.
-    """
+    """Return the smallest failure combinations that disconnect topics which survive every single failure."""
     cutting = context.cutting
     if cutting.elements.largest(promise) < 2:
         return []
-    overlay = context.overlay
-    all_pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
+    failures = describe_tolerance(promise)
+    subjects = phrase("whether-tolerates", failures=failures), phrase("whether-topics-tolerate", failures=failures)
     reported = _cut_by_single_failures(context, promise)
-    remaining = cutting.protected & ~reported & pairs_of_unreported_topics(context, all_pairs, reported)
-    combinations: list[tuple[int, ...]] = []
+    return smallest_cuts(context, promise, cutting.protected, cutting.pairs, subjects, reported)
+
+
+def smallest_cuts(
+    context: CheckContext,
+    promise: Tolerate,
+    asked_pairs: NDArray[np.bool_],
+    pairs_cut_by: Callable[[tuple[int, ...]], NDArray[np.bool_]],
+    subjects: tuple[str, str],
+    reported: NDArray[np.bool_] | None = None,
+) -> list[tuple[int, ...]]:
+    """Return the smallest failures that cut some `asked_pairs`. `subjects` names the first search and the later ones.
+
+    `reported` marks the pairs that single failures cut, if those are known. Their topics need no search.
+
+    Each failure affects topics that the earlier ones do not. All searches share one time limit. If one gives up, each
+    remaining topic gets its own search, and only the topics whose own search gives up are undecided.
+    """
+    cutting, overlay = context.cutting, context.overlay
+    all_pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
     cut = np.zeros(len(all_pairs), np.bool_)
-    subject = phrase("whether-tolerates", failures=describe_tolerance(promise))
-    at_least, began = 2, cpu_seconds()
+    at_least, reported = (1, cut.copy()) if reported is None else (2, reported)
+    remaining = asked_pairs & ~reported & pairs_of_unreported_topics(context, all_pairs, reported)
+    combinations: list[tuple[int, ...]] = []
+    subject, began = subjects[0], cpu_seconds()
     by_topic: TopicCuts | None = None
     while remaining.any():
         if by_topic is None:
@@ -148,8 +164,8 @@ def disconnecting_combinations(context: CheckContext, promise: Tolerate) -> list
         combinations.append(smallest_cut.failed)
         # The next search covers a subset of these pairs, so its result cannot be smaller.
         at_least = len(smallest_cut.failed)
-        subject = phrase("whether-topics-tolerate", failures=describe_tolerance(promise))
-        new = cutting.pairs(smallest_cut.failed) & ~reported
+        subject = subjects[1]
+        new = pairs_cut_by(smallest_cut.failed) & ~reported
         if not (new & remaining).any():
             raise ReplayError(phrase("failures-not-replayed", failed=cutting.words(smallest_cut.failed)))
         cut |= new

@@ -30,6 +30,8 @@ from momlint.analysers.routed.questions.question import RoutingQuery
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
+    from momlint.analysers.routed.diagnosis.failover import Undelivered
+
 #: The extent of a cause: one configured route, all routes over one hop, or all hops at one broker.
 Scope = Literal["row", "hop", "broker"]
 Kind = Literal["loop", "black-hole", "missing", "not-neighbour", "failed-hop"]
@@ -278,16 +280,16 @@ class Causes:
         return sorted(rows)
 
     @cached_property
-    def lost_after_failover(self) -> NDArray[np.int64]:
-        """Return the moved pairs that lose delivery (int64[5, K]): the colour, the original and the current brokers."""
+    def after_failover(self) -> Undelivered:
+        """Return the moved pairs that lose delivery."""
         from momlint.analysers.routed.diagnosis.failover import undelivered_after_failover
 
         return undelivered_after_failover(self.context)
 
     @property
     def asked_failover(self) -> bool:
-        """Return whether any rule has computed `lost_after_failover`."""
-        return "lost_after_failover" in self.__dict__
+        """Return whether any rule has computed `after_failover`."""
+        return "after_failover" in self.__dict__
 
     # -- testing single hops -----------------------------------------------------------------------------------------
 
@@ -369,7 +371,7 @@ class Causes:
         broken = context.unused_not_arriving
         if broken.size and context.topology.takeover:
             # A route that `takeover` moves is required, so MOM409 reports it.
-            colour, _, _, source, dest = self.lost_after_failover
+            colour, _, _, source, dest = self.after_failover.lost
             broken = without(broken, distinct(overlay.keys.pack(colour, dest, source)))
         if not broken.size:
             return []

@@ -5,7 +5,7 @@ A client's *home* is the broker that it uses in normal operation. A *colour* is 
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -13,7 +13,7 @@ from momlint.analysers.routed.overlay.following import measure
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.analysers.routed.overlay.unprotected import cut_off
+from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.analysers.routed.questions.question import RoutingQuery
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -24,8 +24,18 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.evidence import EngineResults
 
 
-def undelivered_after_failover(context: EngineResults) -> NDArray[np.int64]:
-    """Return the moved pairs that lose delivery (int64[5, K]): the colour, the home brokers and the current brokers.
+class Undelivered(NamedTuple):
+    """The moved pairs that lose delivery (int64[5, K]): the colour, the home brokers and the current brokers.
+
+    MOM409 reports the `lost` ones, and MOM510 those cut `beyond_uplinks`. ``failures.unprotected`` exempts the others.
+    """
+
+    lost: NDArray[np.int64]
+    beyond_uplinks: NDArray[np.int64]
+
+
+def undelivered_after_failover(context: EngineResults) -> Undelivered:
+    """Return the moved pairs that lose delivery.
 
     Raise `ReplayError` if the engine refutes a delivery that arrives.
     """
@@ -39,18 +49,21 @@ def undelivered_after_failover(context: EngineResults) -> NDArray[np.int64]:
     lost = np.isin(keys.pack(colours, dests, sources), _not_arriving(context, colours, keys.pair(sources, dests)))
     if (measure(overlay, colours[lost], sources[lost], dests[lost]) != NEVER).any():
         raise ReplayError("a message that is lost after failover arrives when it is replayed")
-    return _without_exempt(context, moved[:, lost]) if context.topology.unprotected else moved[:, lost]
+    return _judged(context, moved[:, lost])
 
 
-def _without_exempt(context: EngineResults, lost: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Remove the lost pairs that ``failures.unprotected`` exempts."""
-    colours, home_sources, home_dests, _, _ = lost
+def _judged(context: EngineResults, undelivered: NDArray[np.int64]) -> Undelivered:
+    """Apply ``failures.unprotected`` to the pairs that lose delivery."""
+    if not context.topology.unprotected:
+        return Undelivered(undelivered, undelivered[:, :0])
+    colours, home_sources, home_dests, _, _ = undelivered
     routes = context.overlay.keys.pair(home_sources, home_dests)
-    is_exempt = np.zeros(len(routes), np.bool_)
+    is_exempt, is_beyond = np.zeros((2, len(routes)), np.bool_)
     for colour in distinct(colours).tolist():
         in_colour = colours == colour
-        is_exempt[in_colour] = cut_off(context.topology, context.overlay, colour, routes[in_colour])
-    return lost[:, ~is_exempt]
+        cuts = unprotected_cuts(context.topology, context.overlay, colour, routes[in_colour])
+        is_exempt[in_colour], is_beyond[in_colour] = cuts
+    return Undelivered(undelivered[:, ~is_exempt & ~is_beyond], undelivered[:, is_beyond])
 
 
 def _not_arriving(context: EngineResults, colours: NDArray[np.int64], pairs: NDArray[np.int64]) -> NDArray[np.int64]:

@@ -2,7 +2,7 @@
 
 MOM501, MOM502 and the ``survives`` policy use this as ``context.cutting``. An *element* is a link, broker or
 shared-risk group (see `Elements`), and a failure is a sequence of elements. A bool[P] mask has one value for each
-required pair. Only `FailureImpact.lacking_path` includes the pairs that have an end in ``failures.unprotected``.
+required pair. Only `lacking_path` and `beyond_uplinks` include pairs with an end in ``failures.unprotected``.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists
 from momlint.analysers.routed.overlay.dead_ends import pairs_by_only_link, with_dead_ends_as_leaves
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_alone, cut_pairs
-from momlint.analysers.routed.overlay.unprotected import pairs_at
+from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds, pairs_at
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined, phrase
@@ -119,6 +119,12 @@ class FailureImpact:
     def lacking_path(self, failed: Sequence[int]) -> NDArray[np.bool_]:
         """Mark the required broker pairs that a failure disconnects, including the exempt ones (bool[P])."""
         return cut_pairs(self.context.overlay, self.elements, failed, self.connected)
+
+    def beyond_uplinks(self, failed: Sequence[int]) -> NDArray[np.bool_]:
+        """Mark the pairs with an unprotected end that a failure disconnects, and that are not exempt (bool[P])."""
+        overlay = self.context.overlay
+        ends = UnprotectedEnds.of(overlay, self.context.topology.unprotected)
+        return self.lacking_path(failed) & ~self.protected & ~ends.exempt_pairs(overlay, self.elements, failed)
 
     def isolated_ends(self, failed: Sequence[int], witness: Witness) -> list[str]:
         """Name the ends of a disconnected pair that a failure leaves without a link in the needed direction."""

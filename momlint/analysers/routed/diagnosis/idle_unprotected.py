@@ -10,7 +10,7 @@ import numpy as np
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.graph.cutsets import smallest
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
-from momlint.analysers.routed.overlay.unprotected import cut_off, pairs_at
+from momlint.analysers.routed.overlay.unprotected import pairs_at, unprotected_cuts
 from momlint.analysers.routed.questions.failures import Tolerated
 from momlint.analysers.unprotected import idle_entry, separate_entries
 from momlint.findings import Draft
@@ -27,18 +27,19 @@ def idle_entries(context: CheckContext) -> Iterator[Draft]:
         return
     used = _cut_off_after_failover(context)
     most_work = _MAX_WORK // len(tolerate.unprotected_entries)
+    all_cuts = replace(tolerate, unprotected=frozenset())
     for place, brokers in separate_entries(topology).items():
         pairs = pairs_at(overlay, brokers)
         # MOM301 reports a route that has no path in normal operation.
         if not used.isdisjoint(brokers) or not cutting.connected[pairs].all():
             continue
         asked = replace(overlay, pair_source=overlay.pair_source[pairs], pair_dest=overlay.pair_dest[pairs])
-        if isinstance(smallest(asked, cutting.elements, tolerate, most_work=most_work), Tolerated):
+        if isinstance(smallest(asked, cutting.elements, all_cuts, most_work=most_work), Tolerated):
             yield idle_entry(topology, place, brokers)
 
 
 def _cut_off_after_failover(context: CheckContext) -> set[int]:
-    """Return the home brokers and the serving brokers of the moved routes that the key exempts."""
+    """Return the home brokers and the serving brokers of the moved, unprotected routes that lose their path."""
     topology, overlay = context.topology, context.overlay
     brokers: set[int] = set()
     if not topology.takeover:
@@ -47,8 +48,9 @@ def _cut_off_after_failover(context: CheckContext) -> set[int]:
     colours, pairs = failed_ends(overlay, sources, dests)
     for colour in np.unique(colours).tolist():
         moved = pairs[colours == colour]
-        exempt = moved[cut_off(topology, overlay, colour, overlay.keys.pair(sources[moved], dests[moved]))]
-        homes = sources[exempt], dests[exempt]
-        servers = placed_ends(overlay, np.full(len(exempt), colour), *homes, topology.takeover)
+        cuts = unprotected_cuts(topology, overlay, colour, overlay.keys.pair(sources[moved], dests[moved]))
+        cut = moved[cuts.exempt | cuts.beyond_uplinks]
+        homes = sources[cut], dests[cut]
+        servers = placed_ends(overlay, np.full(len(cut), colour), *homes, topology.takeover)
         brokers.update(np.concatenate((*homes, *servers)).tolist())
     return brokers

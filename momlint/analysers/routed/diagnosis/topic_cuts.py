@@ -43,7 +43,7 @@ class TopicCuts:
         searches: dict[tuple[int, ...], list[int]] = {}
         for topic in np.setdiff1d(needs.topic, needs.topics_of(reported)).tolist():
             needed = distinct(needs.pair[starts[topic] : starts[topic + 1]])
-            # The request lacks the pairs that have an unprotected end.
+            # A request has either the pairs with an unprotected end, or the others.
             positions = np.searchsorted(asked, needed[among(needed, asked)])
             if positions.size:
                 searches.setdefault(tuple(positions.tolist()), []).append(topic)

@@ -11,6 +11,10 @@ if links are two-way) for all candidates at once. Of the smallest sets, it retur
 *Non-transit brokers.* The search branches only among the transit brokers. At the start, and whenever they split,
 `gateways` completes the failure with the links and hubs next to the ends of a pair.
 
+*Unprotected ends.* A failure that cuts an end off also does so with further failures. A cut that is not exempt
+therefore contains a minimal one that is not. The search for non-transit brokers meets each minimal cut, and skips the
+exempt ones.
+
 Each element of the first tree starts a *branch*. Its result and its work do not depend on other branches, so workers
 can search it in advance, and the search reaches its limit at the same point with and without them.
 """
@@ -32,8 +36,10 @@ from momlint.analysers.routed.graph.candidates import Candidates, Numbers, WorkL
 from momlint.analysers.routed.graph.gateways import GatewayCuts
 from momlint.analysers.routed.graph.transit import TransitCore
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists, forest, suspects
+from momlint.analysers.routed.overlay.dead_ends import with_all_dead_ends_as_leaves
 from momlint.analysers.routed.overlay.elements import Elements, Split, connected_pairs, cut_pairs, failures_of
 from momlint.analysers.routed.overlay.sizes import limit_search
+from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds, pairs_at
 from momlint.analysers.routed.questions.failures import Branch, Cut, CutAnswer, Smallest, Survey, Tolerated
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.base.phrasing import phrase
@@ -159,14 +165,18 @@ def smallest(
     at_least: int = 1,
     most_work: int | None = None,
     spread: Distributor | None = None,
+    ends: UnprotectedEnds | None = None,
 ) -> CutAnswer:
     """Return the smallest tolerated failure that disconnects a required broker pair; see `FailureEngine.smallest`.
 
-    The search gives up after visiting `most_work` brokers and arcs, by default `MAX_WORK`.
+    The search gives up after visiting `most_work` brokers and arcs, by default `MAX_WORK`. After a failover, `ends`
+    replaces the unprotected brokers of the promise.
     """
     if not len(overlay.pair_source):
         return Tolerated()
-    search = _search_of(overlay, elements, MAX_WORK if most_work is None else most_work)
+    if ends is None and pairs_at(overlay, promise.unprotected).any():
+        ends = UnprotectedEnds.of(overlay, promise.unprotected)
+    search = _search_of(overlay, elements, MAX_WORK if most_work is None else most_work, ends)
     try:
         for size in range(at_least, elements.largest(promise) + 1):
             for split in elements.splits(promise, size):
@@ -193,6 +203,7 @@ class _Branching:
     candidates: list[int]
     to_beat: tuple[int, ...] | None
     most_work: int
+    ends: UnprotectedEnds | None
 
     @property
     def branches(self) -> int:
@@ -201,7 +212,7 @@ class _Branching:
     def search(self, overlay: Overlay, positions: range) -> list[Branch]:
         """Search some branches, until they reach the work limit."""
         searched: list[Branch] = []
-        search = _search_of(overlay, self.elements, self.most_work)
+        search = _search_of(overlay, self.elements, self.most_work, self.ends)
         search.start(self.split)
         with suppress(WorkLimitError):  # The whole search counts the work again, and reports the limit.
             for branch in search.follow(self, positions, {}):
@@ -209,10 +220,12 @@ class _Branching:
         return searched
 
 
-def _search_of(overlay: Overlay, elements: Elements, most_work: int) -> _Search:
+def _search_of(overlay: Overlay, elements: Elements, most_work: int, ends: UnprotectedEnds | None) -> _Search:
+    if ends is not None:
+        return _LeafSearch(with_all_dead_ends_as_leaves(overlay), elements, most_work, ends)
     if overlay.transit is None:
         return _TransitSearch(overlay, elements, Candidates(overlay, elements, most_work))
-    return _LeafSearch(overlay, elements, most_work)
+    return _LeafSearch(overlay, elements, most_work, None)
 
 
 class _Search(ABC):
@@ -222,6 +235,7 @@ class _Search(ABC):
         self.overlay = overlay
         self.elements = elements
         self.candidates = candidates
+        self.ends: UnprotectedEnds | None = None
         self.best: tuple[int, ...] | None = None
         self.numbers: Numbers = (0, 0, 0)
         #: The elements that the current split does not let fail.
@@ -245,7 +259,7 @@ class _Search(ABC):
         estimate = self.candidates.cost(comb(len(first_elements), max(depth, 1)))
         if estimate > work_left:
             raise WorkLimitError
-        branching = _Branching(self.elements, split, first_elements, self.best, work_left)
+        branching = _Branching(self.elements, split, first_elements, self.best, work_left, self.ends)
         searched = None if spread is None else spread.branches(self.overlay, branching, estimate * _SECONDS_PER_WORK)
         known = {branch.position: branch for branch in searched or ()}
         branches = self.follow(branching, range(len(first_elements)), known)
@@ -328,10 +342,11 @@ class _TransitSearch(_Search):
 class _LeafSearch(_Search):
     """The search with non-transit brokers. It continues after the core splits, because a leaf may reach both parts."""
 
-    def __init__(self, overlay: Overlay, elements: Elements, most_work: int) -> None:
+    def __init__(self, overlay: Overlay, elements: Elements, most_work: int, ends: UnprotectedEnds | None) -> None:
         self._core = TransitCore(overlay, elements, most_work)
         super().__init__(overlay, elements, self._core.candidates)
-        self._gateways = GatewayCuts(overlay, elements, self._core)
+        self.ends = ends
+        self._gateways = GatewayCuts(overlay, elements, self._core, ends)
 
     def start(self, split: Split) -> None:
         super().start(split)

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 import numpy as np
 
 from momlint.analysers.routed.graph.candidates import Numbers, without_one
-from momlint.analysers.routed.overlay.elements import Elements, Split, connected_pairs
+from momlint.analysers.routed.overlay.elements import Elements, Split, connected_pairs, with_failures
 from momlint.analysers.routed.overlay.keys import Packing
 from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, segment_starts
 
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.graph.transit import Parts, TransitCore
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds
 
 #: The work of reading one end or trying one failure, in the unit of `cutsets.MAX_WORK`.
 _STEP = 10
@@ -70,10 +71,15 @@ class _Side:
 
 
 class GatewayCuts:
-    """Finds the failures that disconnect a required pair without a further split of the core."""
+    """Finds the failures that disconnect a required pair without a further split of the core.
 
-    def __init__(self, overlay: Overlay, elements: Elements, core: TransitCore) -> None:
+    A pair does not count if the failure cuts off one of its unprotected `ends`.
+    """
+
+    def __init__(self, overlay: Overlay, elements: Elements, core: TransitCore, ends: UnprotectedEnds | None) -> None:
         assert overlay.transit is not None
+        self._overlay = overlay
+        self._ends = ends
         self._elements = elements
         self._core = core
         self._charge = core.candidates.charge
@@ -135,9 +141,12 @@ class GatewayCuts:
             yield _Ways([*filter(failed.isdisjoint, direct), *_through_core(first, last, parts)], np.array([pair]))
 
     def _of_single_leaves(self, parts: Parts) -> Iterator[_Ways]:
-        """Yield the attachments of each leaf, with its pairs that depend on them."""
-        for side in (self._sources, self._dests):
+        """Yield the attachments of each protected leaf, with its pairs that depend on them."""
+        unprotected = (None, None) if self._ends is None else (self._ends.sources, self._ends.dests)
+        for side, is_unprotected in zip((self._sources, self._dests), unprotected, strict=True):
             for leaf in side.uplinks:
+                if is_unprotected is not None and is_unprotected[leaf]:
+                    continue
                 access, pairs = self._access(side, leaf, parts, frozenset()), side.pairs_of([leaf])
                 yield _Ways([stoppers for _, stoppers in access], pairs[~self._is_direct[pairs]])
 
@@ -193,11 +202,15 @@ class GatewayCuts:
                         yield element, *others
 
     def _counts(self, failure: tuple[int, ...], pairs: NDArray[np.intp]) -> bool:
-        """Return whether a failure fits the split, and spares both ends of one of some pairs."""
+        """Return whether a failure fits the split, and neither stops nor cuts off an end of one of some pairs."""
         if any(sum(element in draw.pool for element in failure) > draw.number for draw in self._split):
             return False
         for broker in self._elements.kills(failure)[1]:
             pairs = pairs[(self._sources.ends[pairs] != broker) & (self._dests.ends[pairs] != broker)]
+        if self._ends is not None and pairs.size:
+            self._charge(_STEP + self._overlay.arc_tail.size // _STEP + pairs.size // _STEP)
+            sources, dests = self._ends.cut_off(with_failures(self._overlay, self._elements, [failure]), 0)
+            pairs = pairs[~sources[self._sources.ends[pairs]] & ~dests[self._dests.ends[pairs]]]
         return bool(pairs.size)
 
 

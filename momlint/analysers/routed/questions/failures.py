@@ -96,7 +96,8 @@ class BranchSearch(Protocol):
 class FailureEngine(Protocol):
     """An engine that finds the failures that disconnect required broker pairs.
 
-    A pair counts only if it is connected in normal operation and both its endpoints stay up.
+    A pair counts only if it is connected in normal operation and both its endpoints stay up. In `smallest`, it does
+    not count if the failure cuts off an end that the promise lists as unprotected.
     """
 
     name: str

@@ -9,8 +9,8 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence, Set
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeAlias
 
 import numpy as np
@@ -18,7 +18,9 @@ import numpy as np
 from momlint.analysers.routed.overlay.elements import Elements, Split, with_failures
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.analysers.routed.questions.question import QueryUndecided, RoutingQuery
+from momlint.analysers.routed.smt.core_paths import CorePaths, core_paths
 from momlint.analysers.routed.smt.encode import cuts, products
+from momlint.analysers.routed.smt.scenarios import any_of
 from momlint.analysers.routed.smt.script_data import CutScript, SourceNodes
 from momlint.analysers.routed.smt.solve import disconnected_pairs
 from momlint.analysers.solving.limits import GaveUp
@@ -82,6 +84,7 @@ class FailureScript:
     - `needs`: (source symbols, destination symbols). Each source must reach each destination.
     - `counters`: (element kind, its failure variables, the maximum that may be true).
     - `conditions`: (symbol, the term that it implies).
+    - `core_paths`: the paths that show that the unprotected ends are not cut off.
     """
 
     brokers: int
@@ -91,6 +94,7 @@ class FailureScript:
     counters: list[tuple[str, list[str], int]]
     starts: SourceNodes
     conditions: Sequence[tuple[str, str]] = ()
+    core_paths: Sequence[CorePaths] = ()
 
     @property
     def budget(self) -> str:
@@ -141,6 +145,30 @@ def script(overlay: Overlay, elements: Elements, split: Split, connected: NDArra
     )
 
 
+def _without_exempt_cuts(
+    plain: FailureScript,
+    overlay: Overlay,
+    elements: Elements,
+    split: Split,
+    asked: NDArray[np.bool_],
+    unprotected: Set[int],
+) -> FailureScript:
+    """Change a `script`, so that an `asked` pair counts only while its `unprotected` ends reach the core."""
+    link_failures, broker_failures = failure_symbols(elements, split)
+    arcs = []
+    for tail, head, link in np.column_stack((overlay.arc_tail, overlay.arc_head, overlay.arc_link)).tolist():
+        arcs.append((tail, head, any_of([*link_failures[link], *broker_failures[tail], *broker_failures[head]])))
+    relays = [True] * overlay.n if overlay.transit is None else overlay.transit.tolist()
+    outward, inward = core_paths(arcs, relays, unprotected)
+    needs = []
+    for nodes, dests in products(plain.starts.start[overlay.pair_source[asked]], overlay.pair_dest[asked]):
+        held = []
+        for node, source in zip(nodes, plain.starts.broker[list(nodes)].tolist(), strict=True):
+            held.append(f"(and {'a' if broker_failures[source] else 'b'}{node} {outward.joined(source)})")
+        needs.append((held, [f"(or b{dest} (not {inward.joined(dest)}))" for dest in dests]))
+    return replace(plain, needs=needs, core_paths=(outward, inward))
+
+
 def failure_symbols(elements: Elements, split: Split) -> tuple[list[list[str]], list[list[str]]]:
     """Return the failure variables that take down each link, and those that take down each broker."""
     link_failures: list[list[str]] = [[] for _ in range(elements.links)]
@@ -167,9 +195,15 @@ def first_failure(
     connected: NDArray[np.bool_],
     open_script: ScriptOpener,
     guess: Sequence[int],
+    unprotected: Set[int] = frozenset(),
 ) -> tuple[int, ...] | None:
-    """Return the first failure of a split that disconnects a `connected` pair. No smaller failure may do so."""
+    """Return the first failure of a split that disconnects a `connected` pair. No smaller failure may do so.
+
+    A pair does not count if the failure cuts off one of its `unprotected` ends.
+    """
     failure_script = script(overlay, elements, split, connected)
+    if unprotected:
+        failure_script = _without_exempt_cuts(failure_script, overlay, elements, split, connected, unprotected)
     return _first(elements, failure_script, open_script(failure_script), guess)
 
 

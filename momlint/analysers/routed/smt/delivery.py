@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from momlint.analysers.routed.budgets.model import BudgetModel, Server
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.smt.budgets import RouteScript, check_stubs
+from momlint.analysers.routed.smt.core_paths import CorePaths, core_paths
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
 from momlint.analysers.solving.choose import open_session
 from momlint.base.rendering import template
@@ -50,6 +51,8 @@ class SeparationScript:
             sends = f"reached_{arc.tail}" if topology.brokers[arc.tail].transit else f"from_{arc.tail}"
             self.arcs.append((sends, scenarios.arc_down(arc), arc.head))
         self._untolerated = _untolerated_colours(topology) if topology.unprotected else []
+        arcs = [(arc.tail, arc.head, scenarios.arc_down(arc)) for arc in model.arcs] if topology.unprotected else []
+        self.core_paths = core_paths(arcs, [broker.transit for broker in topology.brokers], topology.unprotected)
         self.faults = [self._separated(model, demand) for demand in demands]
         for brokers in standbys:
             self.faults.append(all_of([scenarios.any_down(brokers=[broker]) for broker in brokers]))
@@ -68,17 +71,21 @@ class SeparationScript:
         unprotected = model.topology.unprotected
         if not unprotected:
             return is_separated
-        has_protected_ends = all_of([_any_protected(starts, unprotected), _any_protected(misses, unprotected)])
-        return all_of([is_separated, any_of([has_protected_ends, "(not failure)", *self._untolerated])])
+        outward, inward = self.core_paths
+        is_joined = all_of([_any_joined(starts, outward, unprotected), _any_joined(misses, inward, unprotected)])
+        return all_of([is_separated, any_of([is_joined, "(not failure)", *self._untolerated])])
 
     def text(self) -> str:
         """Render the script."""
         return template("separations.smt2.j2").render(s=self)
 
 
-def _any_protected(terms: Mapping[Server, str], unprotected: frozenset[int]) -> str:
-    """Return the disjunction of the terms of the ends whose home broker or serving broker is protected."""
-    return any_of([term for server, term in terms.items() if not unprotected >= {server.home, server.broker}])
+def _any_joined(terms: Mapping[Server, str], paths: CorePaths, unprotected: frozenset[int]) -> str:
+    """Return the disjunction of the terms of some ends. An unprotected end counts only if it reaches the core."""
+    joined = []
+    for server, term in terms.items():
+        joined.append(all_of([term, paths.joined(server.broker)]) if server.home in unprotected else term)
+    return any_of(joined)
 
 
 def _untolerated_colours(topology: Topology) -> list[str]:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from copy import copy
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Self
 
 import numpy as np
 
 from momlint.analysers.routed.overlay.ragged import distinct
+from momlint.analysers.routed.overlay.unprotected import pairs_at
 from momlint.analysers.routed.questions.failures import CutSearch, Smallest, Tolerated
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted
 from momlint.analysers.routed.questions.witness import WrongWitness
@@ -279,6 +281,8 @@ class SmtEngine:
         if not connected.any():
             return Tolerated()
         first_failure = cutsets.first_failure if overlay.transit is None else leaf_cuts.first_failure
+        if pairs_at(overlay, promise.unprotected).any():
+            first_failure = partial(cutsets.first_failure, unprotected=promise.unprotected)
         try:
             for size in range(at_least, (at_most or elements.largest(promise)) + 1):
                 for split in elements.splits(promise, size):

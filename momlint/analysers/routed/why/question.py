@@ -17,7 +17,7 @@ from momlint.analysers.routed.overlay.arcs import with_arcs
 from momlint.analysers.routed.overlay.build import build, build_overlay
 from momlint.analysers.routed.overlay.following import MessagePath, entry, walk
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.unprotected import cut_off
+from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.base.search import reachable
 
 if TYPE_CHECKING:
@@ -124,7 +124,7 @@ class WhyQuery:
     def is_cut_off(self, homes: tuple[int, int]) -> bool:
         """Return whether ``failures.unprotected`` exempts the route between the `homes` of the two ends."""
         route = np.array([self.overlay.keys.pair(*homes)], np.int64)
-        return bool(cut_off(self.topology, self.overlay, self.colour, route)[0])
+        return bool(unprotected_cuts(self.topology, self.overlay, self.colour, route).exempt[0])
 
     def outcome(self, homes: tuple[int, int]) -> RouteOutcome:
         """Return whether the route between the `homes` of the two ends holds, as ``check`` decides it."""
