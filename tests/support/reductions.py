@@ -6,6 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 _BRIDGED = "momlint.analysers.bridged"
+_ROUTED = "momlint.analysers.routed"
 #: Each threshold above which a check takes a faster way, with the value that makes a small file take that way.
 #: A limit at which a check gives up is not a threshold.
 THRESHOLDS = {
@@ -28,6 +29,22 @@ THRESHOLDS = {
     f"{_BRIDGED}.search.classes._FEW": 0,
     f"{_BRIDGED}.search.following._FEW": 0,
     f"{_BRIDGED}.search.scope.FEW": 0,
+    f"{_ROUTED}.analyser.MANY_BROKERS": 0,
+    f"{_ROUTED}.checks.find_cut_beyond_uplink.MANY_UNPROTECTED": 0,
+    f"{_ROUTED}.checks.find_detour._BLOCK": 50,
+    f"{_ROUTED}.diagnosis.blame._BROKERS_PER_DESTINATION": 0,
+    f"{_ROUTED}.overlay.arcs._DENSE_CELLS": 0,
+    f"{_ROUTED}.overlay.arcs._FEW_ARCS": 0,
+    f"{_ROUTED}.overlay.dead_ends._MANY": 0,
+    f"{_ROUTED}.overlay.dead_ends._SHARE": 0,
+    f"{_ROUTED}.overlay.entries_used.MANY_DELTAS": 0,
+    f"{_ROUTED}.overlay.needs._SPARSE": 0,
+    f"{_ROUTED}.overlay.paths._LONG_ROW": 3,
+    f"{_ROUTED}.overlay.paths._RUSTWORKX_FROM": 0,
+    f"{_ROUTED}.overlay.routing._BLOCK": 50,
+    f"{_ROUTED}.overlay.subnetworks._DESTINATIONS": 5,
+    f"{_ROUTED}.smt.witnessed.SEARCH_UP_TO": 0,
+    f"{_ROUTED}.smt.witnessed.expected_run_seconds": lambda overlay: 0,
 }
 
 

@@ -8,15 +8,27 @@ from typing import Any
 
 import yaml
 
-from tests.analysers.routed.contract.generator import random_topology
+from tests.reference.routed_generator import random_topology, renamed, with_other_names
+from tests.reference.routed_series import text_of
 
 ROLES = {"publishers": "publishes", "subscribers": "subscribes"}
 Data = dict[str, Any]
 
 
+def _with_default_ids(topology: Data) -> Data:
+    """Remove the id of each two-way link that has no parallel one."""
+    ends = [{*link.get("between", ()), link.get("from"), link.get("to")} - {None} for link in topology["links"]]
+    names = {}
+    for link, brokers in zip(topology["links"], ends, strict=True):
+        if "between" in link and ends.count(brokers) == 1:
+            names[link.pop("id")] = "--".join(link["between"])
+    return renamed(topology, names)
+
+
 def long_form(rng: random.Random) -> Data:
     """Return a random topology whose links and topics are in the order in which its brokers would list them."""
-    data = yaml.load(random_topology(rng), yaml.BaseLoader)
+    topology = with_other_names(rng, random_topology(rng, shared_topics=False, recovery=False, latency_metric=False))
+    data = yaml.load(text_of(_with_default_ids(topology)), yaml.BaseLoader)
     has_attributes = rng.random() < 0.4
     data["brokers"] = {name: (has_attributes and entry) or {} for name, entry in data["brokers"].items()}
     rank = list(data["brokers"]).index

@@ -25,7 +25,7 @@ from momlint.run.workers.work import JobInputs, new_key
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
 from tests.analysers.routed.budgets.estates import random_estate
-from tests.analysers.routed.budgets.walker import set_budgets
+from tests.reference.routed_answers import set_budgets
 from tests.run.workers.estates import bridged_estate, routed_estate, tree_with_standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered

@@ -27,7 +27,8 @@ from momlint.run.workers.files import check_on_worker
 from momlint.run.workers.job_copies import private_copy
 from momlint.run.workers.spread import Parts
 from tests.analysers.routed.budgets.estates import random_estate
-from tests.analysers.routed.budgets.walker import disconnected_topics, random_topology, set_budgets
+from tests.reference.routed_answers import disconnected_topics, set_budgets
+from tests.reference.routed_generator import sound_topology
 from tests.run.workers.reports import rendered
 from tests.support.budget import ALL, examples
 from tests.support.checking import check_files, lint_files
@@ -122,7 +123,7 @@ def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
 @pytest.mark.parametrize("seed", range(examples(60)))
 def test_workers_follow_static_routes_and_recovery_tables(run, monkeypatch, seed):
     rng = Random(seed)
-    topology = random_topology(rng)
+    topology = sound_topology(rng, topics=True, shared_topics=False, one_uplink=False, recovery=False)
     is_planned = seed % 3 == 0
     if is_planned:
         topology["routing"], topology["failures"]["tolerate"] = {}, {"links": 1}

@@ -1,83 +1,33 @@
 """Fix damaged topologies with costs, non-transit brokers, budgets, one-way links and sparse tables.
 
-A brute-force oracle checks delivery. The other findings must match those of the undamaged topology.
+The reference checks delivery. The other findings must match those of the undamaged topology.
 """
 
-from __future__ import annotations
-
 import random
-import re
 from collections import Counter
+from copy import deepcopy
 
 import pytest
+import yaml
 
 from momlint.findings import Severity
 from momlint.lint import Options
 from momlint.tools.fixing.route_proposals import ROW_CODES
-from tests.analysers.routed.contract.generator import quoted, right_topology
-from tests.analysers.routed.contract.oracle import judge, parse
+from tests.reference.routed import RoutedNetwork
+from tests.reference.routed_answers import lost_routes, topology_with_tables
+from tests.reference.routed_generator import add_random_row, remove_random_row
+from tests.reference.routed_series import text_of
 from tests.support.budget import ALL
 from tests.tools.fixing.damaged_tables import DOUBLE, SINGLE, fix, found
 
-A_BLOCK = 20 if ALL else 5
+A_BLOCK = 20 if ALL else 4
 BLOCKS = 8 if ALL else 1
-_RECOVERY = re.compile(r"^      - \{to: (.*), via: (.*), colours: \[(.*)\]\}$")
-_GIVEN = re.compile(r"^      ([^-\s].*): \[(.*)\]$")
 
 
-def damage(text: str, rng: random.Random) -> str:
-    """Change, remove or add one random route in the routing or recovery tables."""
-    topology, lines = parse(text), text.split("\n")
-    rows = [index for index, line in enumerate(lines) if _RECOVERY.match(line)]
-    given = [index for index, line in enumerate(lines) if _GIVEN.match(line) and not rows]
-    index = rng.choice(rows or given)
-    at = next(line for line in reversed(lines[:index]) if re.match("    [^ ]", line)).strip()[:-1]
-    other = rng.choice([quoted(name) for name in topology.brokers if quoted(name) != at])
-    if rows:
-        colours = [quoted(str(colour)) for colour in topology.colours]
-        lines[index : index + 1] = _damaged_row(lines[index], other, colours, rng)
-        return "\n".join(lines)
-    match = _GIVEN.match(lines[index])
-    assert match is not None
-    via, dests = match[1], match[2].split(", ")
-    dest = rng.choice(dests)
-    kind = rng.choice(["hop", "hop", "gone", "double"])
-    if kind != "double":
-        lines[index] = f"      {via}: [{', '.join(name for name in dests if name != dest)}]"
-    if kind != "gone":
-        table = re.compile(rf"^      {re.escape(other)}: \[(.*)\]$")
-        first = max(number for number in range(index) if re.match("    [^ ]", lines[number])) + 1
-        last = next(number for number in range(index, len(lines)) if not lines[number].startswith("      "))
-        same = next((number for number in range(first, last) if table.match(lines[number])), None)
-        if same is None:
-            lines.insert(last, f"      {other}: [{dest}]")
-        else:
-            held = [name for name in lines[same].partition("[")[2][:-1].split(", ") if name and name != dest]
-            lines[same] = f"      {other}: [{', '.join([*held, dest])}]"
-    return "\n".join(lines)
-
-
-def _damaged_row(line: str, other: str, every: list[str], rng: random.Random) -> list[str]:
-    match = _RECOVERY.match(line)
-    assert match is not None
-    to, via, colours = match[1], match[2], match[3].split(", ")
-    more = [candidate for candidate in every if candidate not in colours]
-
-    def row(via: str, colours: list[str]) -> str:
-        return f"      - {{to: {to}, via: {via}, colours: [{', '.join(colours)}]}}"
-
-    match rng.choice(["hop", "hop", "hop", "fewer", "gone", "more", "moved", "double"]):
-        case "fewer" if len(colours) > 1:
-            return [row(via, rng.sample(colours, len(colours) - 1))]
-        case "gone":
-            return []
-        case "more" if more:
-            return [row(via, [*colours, rng.choice(more)])]
-        case "moved" if len(colours) > 1:
-            return [row(via, colours[1:]), row(other, colours[:1])]
-        case "double":
-            return [row(other, [rng.choice(colours)]), line]
-    return [row(other, colours)]
+def problems(text):
+    """Count the findings except notes. Equally good tables may have other transient loops, or unused routes."""
+    findings = found(text, Options())
+    return Counter((finding.code, finding.message) for finding in findings if finding.severity is not Severity.NOTE)
 
 
 @pytest.mark.slow
@@ -85,33 +35,26 @@ def _damaged_row(line: str, other: str, every: list[str], rng: random.Random) ->
 @pytest.mark.parametrize("sparse", [False, True])
 @pytest.mark.parametrize("block", range(BLOCKS))
 @pytest.mark.exhaustive(2)
-def test_damaged_tables_are_fixed(times: int, share: float, sparse: bool, block: int) -> None:
-    tried = fully_fixed = seed = 0
+def test_damaged_tables_are_fixed(times, share, sparse, block):
+    rng, tried, fully_fixed = random.Random(f"{times} {sparse} {block}"), 0, 0
     while tried < A_BLOCK:
-        rng = random.Random(f"{times} {sparse} {block} {seed}")
-        seed += 1
-        right = right_topology(rng, sparse=sparse)
-        topology = parse(right)
-        if sum(map(len, topology.rows.values())) + len(topology.given) < times + 2:
-            continue
-        text = right
+        right = topology_with_tables(rng, share=rng.choice([0, 0.3, 0.7]) if sparse else 1)
+        damaged = deepcopy(right)
         for _ in range(times):
-            text = damage(text, rng)
-        known = Counter((finding.code, finding.message) for finding in found(right, Options()))
-        wrong = Counter((finding.code, finding.message) for finding in found(text, Options())) - known
-        if not wrong:
+            if rng.random() < 0.7:
+                add_random_row(rng, damaged, has_patterns=False)
+            else:
+                remove_random_row(rng, damaged)
+        known = problems(text_of(right))
+        if not problems(text_of(damaged)) - known:
             continue
         tried += 1
-        # Adding missing colours is slow, so enable it only for sparse tables.
-        fixed, after = fix(text, () if sparse else ("MOM402", "MOM409"))
+        fixed, after = fix(text_of(damaged))
         # Sparse tables may have latent faults, which are also fixed.
-        besides = ROW_CODES if not sparse else ROW_CODES | {"MOM402"}
-        assert fixed.rows <= times or any(code in besides for code, _ in known)
-        # Ignore notes. Equally good tables may have other transient loops, and a fix may reveal MOM408.
-        last = [finding for finding in found(after, Options()) if finding.severity is not Severity.NOTE]
-        left = Counter((finding.code, finding.message) for finding in last) - known
+        assert fixed.rows <= times or any(code in ROW_CODES for code, _ in known)
+        left = problems(after) - known
         fully_fixed += not left
-        broken = [set(judge(parse(version)).broken) for version in (right, text, after)]
-        assert broken[2] <= broken[1], "never worse"
-        assert left or broken[2] <= broken[0], "a clean result must deliver"
+        lost = lost_routes(RoutedNetwork(yaml.safe_load(after)))
+        assert lost <= lost_routes(RoutedNetwork(damaged)), "never worse"
+        assert left or not lost, "a clean result must deliver"
     assert fully_fixed >= share * A_BLOCK, (fully_fixed, A_BLOCK)

@@ -1,6 +1,45 @@
-"""Random topologies with twin leaves, of which one may differ from the others."""
+"""Random topologies for the reductions of budgets. They have classes of twin leaves, of which one may differ."""
 
-from tests.analysers.routed.budgets.walker import random_topology
+import networkx as nx
+
+
+def _random_core(rng):
+    """Return a topology whose few distinct costs make many ties. Its budgets are set later."""
+    names = [f"b{number}" for number in range(rng.randint(4, 7))]
+    graph = nx.cycle_graph(names) if rng.random() < 0.8 else nx.path_graph(names)
+    ends = [*graph.edges, *(rng.sample(names, 2) for _ in range(rng.randint(0, 4)))]
+    links = []
+    for number, (tail, head) in enumerate(ends):
+        link = {"id": f"l{number}", "cost": rng.choice([1, 1, 1, 2, 3]), "latency_ms": rng.choice([0.1, 0.2, 1, 2, 7])}
+        is_one_way = number >= len(names) and rng.random() < 0.2
+        links.append(link | ({"from": tail, "to": head} if is_one_way else {"between": [tail, head]}))
+    brokers = {name: {"processing_ms": rng.choice([0, 0, 0.5]), "site": rng.choice("xyz")} for name in names}
+    if rng.random() < 0.2:
+        brokers[rng.choice(names)]["transit"] = False
+    topics = {
+        name: {"publishers": rng.sample(names, rng.randint(1, 2)), "subscribers": rng.sample(names, 2)} for name in "tu"
+    }
+    routing = {"metric": "latency"} if rng.random() < 0.3 else {}
+    failures = {}
+    if rng.random() < 0.4:
+        failures["colours"] = {"red": [rng.choice(links)["id"]], "blue": [rng.choice(names), rng.choice(links)["id"]]}
+    cases = [{"links": 1}, {"links": 2}, {"brokers": 1}, {"links": 1, "brokers": 1}]
+    if rng.random() < 0.7:
+        failures["tolerate"] = rng.choice(cases)
+        if rng.random() < 0.4:
+            other = rng.choice([{"sites": 1}, {"brokers": 1, "among": rng.sample(names, 2)}])
+            failures["tolerate"] = [rng.choice(cases[:2]), other]
+    if rng.random() < 0.4:
+        failed, first, second = rng.sample(names, 3)
+        failures["takeover"] = {failed: rng.choice([[first, second], {"publishers": first, "subscribers": second}])}
+    return {
+        "momlint": 1,
+        "brokers": brokers,
+        "links": links,
+        "topics": topics,
+        "routing": routing,
+        "failures": failures,
+    }
 
 
 def add_twins(topology, rng, prefix):
@@ -57,8 +96,7 @@ def change_one_leaf(topology, rng, names):
 
 def random_estate(rng):
     """Return a topology with shortest paths, and usually with one or two classes of twins."""
-    topology = random_topology(rng)
-    topology["routing"] = {"metric": "latency"} if rng.random() < 0.3 else {}
+    topology = _random_core(rng)
     if rng.random() < 0.6:
         topology["failures"].pop("colours", None)
     classes = [add_twins(topology, rng, prefix) for prefix in "pq"[: rng.choice([0, 1, 1, 1, 2])]]
@@ -97,6 +135,6 @@ def irregular_estate(rng):
     if rng.random() < 0.6:
         failed, *targets = rng.sample(names, 3)
         failures["takeover"] = {failed: targets} | {twin: ["b0"] for twin in names if twin.startswith("q")}
-    if "tolerate" not in failures or len(links) > 14:  # The walker tries every combination.
+    if "tolerate" not in failures or len(links) > 14:  # The reference tries every combination.
         failures["tolerate"] = [{"links": 1}, rng.choice([{"brokers": 1}, {"sites": 1}])]
     return topology

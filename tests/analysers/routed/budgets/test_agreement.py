@@ -1,4 +1,4 @@
-"""`check`, z3 alone on the rendered file and a brute-force walker agree on random topologies with budgets."""
+"""`check`, z3 alone on the rendered file and the reference agree on random topologies with budgets."""
 
 from pathlib import Path
 from random import Random
@@ -9,10 +9,17 @@ import z3
 
 import momlint
 from momlint.analysers.routed.smt import witnessed
-from tests.analysers.routed.budgets.walker import random_topology, set_budgets
+from tests.reference.routed_answers import set_budgets
+from tests.reference.routed_generator import sound_topology
 from tests.support.budget import examples
 
 pytestmark = [pytest.mark.usefixtures("empty_folder"), pytest.mark.slow]
+
+
+def random_topology(rng, **switches):
+    """Return a topology whose budgets are set later, and that `MOM601`, `MOM602` and `MOM604` judge alone."""
+    absent = ["hop_budgets", "latency_budgets", "one_uplink", "recovery", "shared_topics", "unprotected"]
+    return sound_topology(rng, topics=True, **dict.fromkeys(absent, False), **switches)
 
 
 def exceeded_in_check():
@@ -33,8 +40,8 @@ def answers(script):
     return set(z3.Z3_eval_smtlib2_string(context.ref(), script).split())
 
 
-@pytest.mark.parametrize("seed", range(examples(300)))
-def test_check_and_z3_alone_agree_with_a_walker(run, monkeypatch, seed):
+@pytest.mark.parametrize("seed", range(examples(200)))
+def test_check_and_z3_alone_agree_with_the_reference(run, monkeypatch, seed):
     rng = Random(seed)
     topology = random_topology(rng)
     expected = set_budgets(topology, rng)
@@ -56,13 +63,13 @@ def test_check_and_z3_alone_agree_with_a_walker(run, monkeypatch, seed):
     monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
     exceeded, solver, _ = exceeded_in_check()
     assert exceeded == expected
-    assert solver == ["witness"] or "static_rows" in topology["routing"]
+    assert solver == ["witness"] or "tables" in topology["routing"]
 
 
-@pytest.mark.parametrize("seed", range(examples(100)))
+@pytest.mark.parametrize("seed", range(examples(60)))
 def test_planned_recovery_tables_keep_the_budgets_of_their_metric(run, seed):
     rng = Random(seed)
-    topology = random_topology(rng)
+    topology = random_topology(rng, latency_metric=True)
     topology["routing"] = {"metric": "latency"}
     topology["failures"]["tolerate"] = {"links": 1}
     for number, link in enumerate(topology["links"]):

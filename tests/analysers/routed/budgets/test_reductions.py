@@ -1,6 +1,6 @@
 """Selected failures, twin leaves and the search of the core change no report.
 
-Each random topology is checked with all reductions and with none. The walker gives the exceeded budgets independently.
+Each random topology is checked with all reductions and with none. The reference gives the exceeded budgets.
 """
 
 import json
@@ -17,7 +17,7 @@ from momlint.analysers.routed.overlay import arcs
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import witnessed
 from tests.analysers.routed.budgets.estates import irregular_estate, random_estate
-from tests.analysers.routed.budgets.walker import set_budgets
+from tests.reference.routed_answers import set_budgets
 from tests.support.budget import examples
 
 pytestmark = pytest.mark.usefixtures("empty_folder")

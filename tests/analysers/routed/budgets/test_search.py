@@ -1,4 +1,4 @@
-"""The search among the transit brokers measures each route as a brute-force walker does."""
+"""The search among the transit brokers measures each route as the reference does."""
 
 import json
 from itertools import product
@@ -11,7 +11,7 @@ from momlint.analysers.routed import analyser
 from momlint.analysers.routed.budgets import lengths, routing, search
 from momlint.analysers.routed.smt import witnessed
 from tests.analysers.routed.budgets.estates import irregular_estate
-from tests.analysers.routed.budgets.walker import route_lengths
+from tests.reference.routed import RoutedNetwork
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -28,6 +28,20 @@ def searches(monkeypatch):
 
     monkeypatch.setattr(search.RouteSearch, "__init__", record)
     return recorded
+
+
+def route_lengths(topology):
+    """Return the highest length of each route, by measure, whether something fails, and whether any tie counts."""
+    network = RoutedNetwork(topology)
+    lengths = {route[1:]: {} for route in network.routes()}
+    for scenario, route in product(network.scenarios(), network.routes()):
+        ends, peaks = network.servers(scenario.failed, route), lengths[route[1:]]
+        for position, path in enumerate(network.paths(scenario, *ends) if None not in ends else ()):
+            values = {"latency": int(network.latency(path) * 10), "hops": len(path.arcs)}
+            for measure, any_tie in product(values if path.end == "arrived" else (), {True, position > 0}):
+                aspect = measure, bool(scenario.failed), any_tie
+                peaks[aspect] = max(peaks.get(aspect, 0), values[measure])
+    return lengths
 
 
 def measured_lengths(found, topic):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from dataclasses import replace
 from itertools import product
 from random import Random
@@ -13,8 +13,8 @@ from momlint import check_text
 from momlint.analysers.routed import failover_cuts
 from momlint.analysers.routed.graph.gateways import GatewayCuts
 from momlint.analysers.routed.recovery import implied
-from tests.analysers.routed.budgets.walker import scenarios
 from tests.analysers.unprotected.checking import checked
+from tests.reference.routed import RoutedNetwork
 from tests.support.budget import ALL
 
 HUBS, LEAVES = ["h0", "h1", "h2", "h3"], ["x0", "x1", "x2"]
@@ -55,7 +55,7 @@ def random_estate(rng, *, has_static_row):
         "tolerate": [together, alternative],
         "takeover": {moving: rng.sample(others, rng.randint(1, 2))},
         "colours": {"red": [rng.choice(["l0", moving])]},
-        "unprotected": rng.sample(names, rng.choice([0, 0, 1, 2])),
+        "unprotected": rng.sample(names, rng.choice([0, 0, 1, 2, 3])),
     }
     # This row leads straight to its destination, so it loses no message that has a path.
     at, via = next(pair for pair in ends if topics["v"]["subscribers"][0] in pair)
@@ -70,24 +70,16 @@ def random_estate(rng, *, has_static_row):
 
 
 def disconnected(topology):
-    """Return each topic that loses its path, with MOM409 if a client has moved, and otherwise with MOM502."""
-    failures, found = topology["failures"], set()
-    links_of = defaultdict(list)
-    for link in topology["links"]:
-        for tail, head in (link["between"], link["between"][::-1]):
-            links_of[tail].append((link["id"], head))
-    for failed, (name, topic) in product(scenarios(topology), topology["topics"].items()):
-        homes, servers = [*topic["publishers"], *topic["subscribers"]], []
-        for home in homes:
-            servers += [broker for broker in (home, *failures["takeover"].get(home, ())) if broker not in failed][:1]
-        if len(servers) < 2 or any({*end} <= {*failures["unprotected"]} for end in zip(homes, servers, strict=True)):
-            continue
-        reached = servers[:1]
-        for broker in reached:
-            if broker == servers[0] or broker in HUBS:
-                reached.extend({head for link, head in links_of[broker] if link not in failed} - failed - {*reached})
-        if servers[1] not in reached:
-            found.add((name, "MOM502" if servers == homes else "MOM409"))
+    """Return each topic that loses its path, with the rule that reports it. MOM409 is for a client that has moved."""
+    network, found = RoutedNetwork(topology), set()
+    for (failed, _), route in product(network.scenarios(), network.routes()):
+        ends = network.servers(failed, route)
+        if None not in ends and ends[1] not in network.reachable(failed, ends[0]):
+            faults = network.cut_faults(failed, route)
+            if "cut" in faults:
+                found.add((route.topic, "MOM502" if ends == route[1:] else "MOM409"))
+            elif faults:
+                found.add((route.topic, "MOM510"))
     return found
 
 
@@ -106,13 +98,18 @@ def test_checks_agree_with_brute_force(monkeypatch):
     count, codes = 2_500 if ALL else 30, Counter()
     for seed in range(count):
         topology = random_estate(Random(seed), has_static_row=seed % 5 == 0)
-        results = checked(topology, "graph" if seed % 11 else "auto").proof.requirements
-        expected = disconnected(topology)
+        report = checked(topology, "graph" if seed % 11 else "auto")
+        results, expected = report.proof.requirements, disconnected(topology)
+        found = {(result.topic, code) for result in results for code in result.violated}
+        for entry in report.verdict.requirements:
+            found |= {(entry.topic, "MOM510") for finding in entry.findings if finding.code == "MOM510"}
+        # The findings of a requirement that fails are only those that refute it.
+        expected -= {(result.topic, "MOM510") for result in results if result.violated}
         assert not any(result.undecided for result in results), seed
-        assert {(result.topic, code) for result in results for code in result.violated} == expected, seed
+        assert found == expected, seed
         codes.update({code for _, code in expected} or {"sound"})
     assert min(len(with_gateways), len(with_failover)) >= count * 0.8
-    assert codes.keys() == {"sound", "MOM409", "MOM502"}
+    assert codes.keys() == {"sound", "MOM409", "MOM502", "MOM510"}
 
 
 @pytest.mark.slow

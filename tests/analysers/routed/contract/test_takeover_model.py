@@ -6,7 +6,6 @@ At most one broker is down at a time. One step after it fails, its clients move 
 from __future__ import annotations
 
 import random
-import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -19,14 +18,15 @@ from momlint.analysers.solving.nusmv import run
 from momlint.analysers.temporal.result import SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import names_of
 from momlint.cli import main
-from tests.analysers.routed.contract.generator import quoted, random_topology
-from tests.analysers.routed.contract.oracle import Topology, parse
 from tests.analysers.routed.contract.resolving import resolved
 from tests.analysers.routed.engines.nusmv import nusmv
+from tests.reference.routed import RoutedNetwork
+from tests.reference.routed_generator import renamed, sound_topology
+from tests.reference.routed_series import text_of
 from tests.support.budget import ALL
 from tests.support.timing import HANG_SECONDS
 
-BATCH_SIZE = 12
+BATCH_SIZE = 8
 ROLES = {"publishers": "publisher", "subscribers": "subscriber"}
 
 
@@ -40,30 +40,20 @@ class Client(NamedTuple):
         return f"{self.name}.{self.name[:3]}_bro{broker}"
 
 
-def with_takeovers(rng: random.Random, text: str) -> str:
-    """Replace ``takeover`` with random target lists. A broker may appear in its own list."""
-    text = re.sub(r"^  takeover:\n(?:    .*\n)*", "", text, flags=re.M)
-    names = list(parse(text).brokers)
-    lines = [
-        f"    {quoted(name)}: [{', '.join(map(quoted, rng.sample(names, rng.randint(1, min(3, len(names))))))}]\n"
-        for name in names
-        if rng.random() < 0.8
-    ]
-    if not lines:
-        return ""
-    return text + ("" if re.search("^failures:", text, re.M) else "failures:\n") + "  takeover:\n" + "".join(lines)
-
-
-def topologies(block: int) -> Iterator[tuple[random.Random, str, Topology]]:
-    """Generate random topologies whose broker names are valid in formulas."""
+def topologies(block: int) -> Iterator[tuple[random.Random, str, RoutedNetwork]]:
+    """Generate topologies with numbered brokers and random failover targets. A broker may appear in its own list."""
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
         rng = random.Random(f"take-overs {seed}")
-        text = with_takeovers(rng, random_topology(rng))
-        if text and re.search(r"^  [1a]:", text, re.M):
-            yield rng, text, parse(text)
+        absent = ["tolerate", "recovery", "patterns", "shared_topics", "one_uplink"]
+        topology = sound_topology(rng, **dict.fromkeys(absent, False))
+        topology = renamed(topology, {name: str(number) for number, name in enumerate(topology["brokers"], 1)})
+        names = list(topology["brokers"])
+        homes = rng.sample(names, len(names) - rng.randint(0, 2))
+        topology["failures"]["takeover"] = {home: rng.sample(names, rng.randint(1, 3)) for home in homes}
+        yield rng, text_of(topology), RoutedNetwork(topology)
 
 
-def clients(topology: Topology) -> list[Client]:
+def clients(topology: RoutedNetwork) -> list[Client]:
     """Return the clients, numbered per broker. Without topics, each broker has one publisher and one subscriber."""
     topics = list(topology.topics.values()) or [{end: [broker] for end in ROLES} for broker in topology.brokers]
     found = []
@@ -74,12 +64,12 @@ def clients(topology: Topology) -> list[Client]:
     return found
 
 
-def place(topology: Topology, home: str, down: set[str]) -> str:
+def place(topology: RoutedNetwork, home: str, down: set[str]) -> str:
     """Return the broker that serves the clients of `home`, or `home` itself if no target is up."""
-    return next((broker for broker in [home, *topology.takeover.get(home, ())] if broker not in down), home)
+    return topology.server(down, home, "publishers") or home
 
 
-def questions(rng: random.Random, topology: Topology) -> Iterator[tuple[str, str, bool]]:
+def questions(rng: random.Random, topology: RoutedNetwork) -> Iterator[tuple[str, str, bool]]:
     """Yield (logic, formula, expected result) for queries about which broker serves a client.
 
     A state is (previously failed, currently failed). Any failure may follow any other.

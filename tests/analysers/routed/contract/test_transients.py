@@ -17,20 +17,26 @@ import pytest
 
 from momlint.analysers.routed.checks.explain_transients import explain
 from tests.analysers.routed.checks.timed_topologies import context_of
-from tests.analysers.routed.contract.generator import random_topology
-from tests.analysers.routed.contract.oracle import CALM, Arcs, Failure, Tables, Topology, arcs, parse, tables_in
+from tests.reference.routed import NORMAL, RoutedNetwork, Scenario
+from tests.reference.routed_answers import first_hops
+from tests.reference.routed_generator import random_topology
+from tests.reference.routed_series import checked, text_of
 from tests.support.budget import ALL
 
 BATCH_SIZE = 20
 #: The brokers that have switched tables.
 Mix = frozenset[str]
+#: The next hop of each broker for each destination.
+Tables = dict[tuple[str, str], str]
+#: The pairs of brokers that a working link joins.
+Arcs = set[tuple[str, str]]
 
 
 @dataclass
 class Change:
     """A switch from the tables `before` to `after`. `full` holds all arcs and `left` those that survive the failure."""
 
-    topology: Topology
+    topology: RoutedNetwork
     before: Tables
     after: Tables
     full: Arcs
@@ -39,9 +45,9 @@ class Change:
 
     def onward(self, at: str, dest: str, left: Arcs, changed: Mix) -> str | None:
         hop = (self.after if at in changed else self.before).get((at, dest))
-        if at == dest or hop is None or at not in left or hop not in left[at]:
+        if at == dest or hop is None or (at, hop) not in left:
             return None
-        return None if hop in self.topology.stubs and hop != dest else hop
+        return None if hop in self.topology.edges and hop != dest else hop
 
     def loops(self, dest: str, changed: Mix, *, failed: bool) -> bool:
         """Return whether a message for `dest` can loop. `failed` means that the failure is still active."""
@@ -110,52 +116,53 @@ class Change:
         )
 
 
-def changes(topology: Topology) -> Iterator[tuple[str, Failure, Change]]:
+def arcs(network: RoutedNetwork, failed: frozenset[str]) -> Arcs:
+    return {(arc.tail, arc.head) for arc in network.working(failed)}
+
+
+def changes(network: RoutedNetwork) -> Iterator[tuple[str, Change]]:
     """Yield the switch from normal operation to each colour."""
-    normal = next((colour for colour, failure in topology.colours.items() if failure == CALM), None)
-    before, full = tables_in(topology, normal, CALM), arcs(topology, CALM)
-    for colour, failure in topology.colours.items():
-        assert colour is not None
-        after = tables_in(topology, colour, failure)
-        yield colour, failure, Change(topology, before, after, full, arcs(topology, failure))
+    normal = next((colour for colour, failed in network.colours.items() if not failed), None)
+    before, full = first_hops(network, Scenario(colour=normal)), arcs(network, NORMAL.failed)
+    for colour, failed in network.colours.items():
+        yield (
+            colour,
+            Change(network, before, first_hops(network, Scenario(failed, colour)), full, arcs(network, failed)),
+        )
 
 
-def tangled(rng: random.Random) -> str:
+def tangled(rng: random.Random) -> dict:
     """Generate five to seven densely linked brokers with unrelated routing trees, so that safe orders are rare."""
     names = [str(number) for number in range(1, rng.randint(5, 7) + 1)]
     pairs = [(a, b) for a in names for b in names if a < b and rng.random() < 0.7]
-    head = "momlint: 1\nbrokers:\n" + "".join(f"  {name}:\n" for name in names)
-    head += "links:" + (" []\n" if not pairs else "\n") + "".join(f"  - {{between: [{a}, {b}]}}\n" for a, b in pairs)
     elements = [f"{a}--{b}" for a, b in pairs] + names[:1]
-    failed = [rng.sample(elements, min(rng.choice([0, 1, 3, 5, 7]), len(elements))) for _ in "ab"]
-    head += "failures:\n  colours:\n    c: []\n" + "".join(
-        f"    {c}: [{', '.join(f)}]\n" for c, f in zip("ab", failed, strict=True)
-    )
-    topology = parse(head)
-    rows: dict[str, list[str]] = {}
-    spared = rng.choice([0.0, 0.3, 0.5])
+    failed = {name: rng.sample(elements, min(rng.choice([0, 1, 3, 5, 7]), len(elements))) for name in "ab"}
+    rows: dict[str, list[dict]] = {}
+    topology = {
+        "momlint": 1,
+        "brokers": {name: {} for name in names},
+        "links": [{"between": list(pair)} for pair in pairs],
+        "failures": {"colours": {"c": []} | failed, "recovery": rows},
+    }
+    network, spared = RoutedNetwork(topology), rng.choice([0.0, 0.3, 0.5])
     for dest in names:
         normal: dict[str, str] = {}
-        for colour, failure in topology.colours.items():
-            left = arcs(topology, failure)
+        for colour, failure in network.colours.items():
+            left = sorted(arcs(network, failure))
             tree: dict[str, str] = {}
-            while todo := [
-                (at, to) for at in left for to in left[at] if at not in {dest, *tree} and to in {dest, *tree}
-            ]:
+            while todo := [(at, to) for at, to in left if at not in {dest, *tree} and to in {dest, *tree}]:
                 at, to = rng.choice(todo)
                 tree[at] = to
             normal = normal or tree
-            if rng.random() < spared and all(to in left.get(at, {}) for at, to in normal.items()):
+            if rng.random() < spared and all(hop in left for hop in normal.items()):
                 tree = normal
             for at, to in tree.items():
-                rows.setdefault(at, []).append(f"      - {{to: {dest}, via: {to}, colours: [{colour}]}}\n")
-    if not rows:
-        return head
-    return head + "  recovery:\n" + "".join(f"    {at}:\n{''.join(lines)}" for at, lines in rows.items())
+                rows.setdefault(at, []).append({"to": dest, "via": to, "colours": [colour]})
+    return topology
 
 
-def reported(text: str) -> list[str]:
-    return list(explain(context_of(text)))
+def reported(topology: dict) -> list[str]:
+    return list(explain(context_of(text_of(topology))))
 
 
 _COLOUR = re.compile(r"scenario (.+) \(.*\): loops are possible for (\d+) destinations?")
@@ -164,7 +171,7 @@ _ORDER = re.compile(r"  order without loops(?:, (when the failure starts|back to
 _BEFORE = re.compile(r"(\S+) must change before (\S+) \(towards (\S+)\)")
 
 
-def differences(topology: Topology, lines: list[str]) -> list[object]:
+def differences(topology: RoutedNetwork, lines: list[str]) -> list[object]:
     """Return the differences between the printed section and the brute-force result."""
     wrong: list[object] = []
     said: dict[str, list[str]] = {}
@@ -173,7 +180,7 @@ def differences(topology: Topology, lines: list[str]) -> list[object]:
             said[found[1]] = [line]
         else:
             said[list(said)[-1]].append(line)
-    for colour, _, change in changes(topology):
+    for colour, change in changes(topology):
         back, failed = (change.looping(failed=has_failed) for has_failed in (False, True))
         if not back:
             wrong += [("no loop", colour)] if colour in said else []
@@ -238,18 +245,29 @@ def _wrong_orders(change: Change, orders: dict[str | None, str]) -> Iterator[tup
 def test_update_orders_match_brute_force(kind: str, block: int) -> None:
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
         rng = random.Random(f"transients {kind} {seed}")
-        text = random_topology(rng) if kind == "random" else tangled(rng)
-        topology, lines = parse(text), reported(text)
-        if not topology.declared:
+        written = random_topology(rng, colours=True, patterns=False) if kind == "random" else tangled(rng)
+        text, topology, lines = text_of(written), RoutedNetwork(written), reported(written)
+        if not topology.colours:
             assert lines == ["no failure scenarios are declared, so brokers never switch tables"], text
-        elif topology.rows and CALM not in topology.colours.values():
-            assert len(lines) == 1, text
-            assert lines[0].startswith("unknown: "), text
         elif lines[0].startswith("no loop is possible while brokers change between "):
             assert len(lines) == 1, text
-            assert not any(change.looping(failed=False) for _, _, change in changes(topology)), f"{seed}\n{text}"
+            assert not any(change.looping(failed=False) for _, change in changes(topology)), f"{seed}\n{text}"
         else:
             assert differences(topology, lines) == [], f"{seed}\n{text}\n" + "\n".join(lines)
+
+
+@pytest.mark.slow
+def test_the_reductions_count_the_destinations_that_may_loop() -> None:
+    counts = []
+    for seed in range(1000 if ALL else 12):
+        rng = random.Random(f"reduced transients {seed}")
+        topology = random_topology(rng, colours=True, edges=True, costs=True, recovery=False, tables=False, keep=False)
+        findings = checked(topology, is_reduced=True).findings
+        counts.append(sum(finding.data["destinations"] for finding in findings if finding.code == "MOM407"))
+        assert counts[-1] == sum(len(change.looping(failed=False)) for _, change in changes(RoutedNetwork(topology))), (
+            seed
+        )
+    assert any(counts)
 
 
 @pytest.mark.slow

@@ -1,10 +1,9 @@
-"""A partial overlay gives the next hops of the brute-force oracle, and only holds those that something needs."""
+"""A partial overlay gives the next hops of the reference, and only holds those that something needs."""
 
 from random import Random
 
 import numpy as np
 import pytest
-import yaml
 
 import momlint
 from momlint.analysers.routed.overlay import routing
@@ -14,8 +13,10 @@ from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.subnetworks import may_relay
 from tests.analysers.routed.checks.timed_topologies import context_of
-from tests.analysers.routed.contract import oracle
-from tests.analysers.routed.contract.mixed_estates import mixed_estate
+from tests.reference.routed import RoutedNetwork
+from tests.reference.routed_answers import declared_scenarios, first_hops
+from tests.reference.routed_generator import random_topology
+from tests.reference.routed_series import text_of
 from tests.support.budget import examples
 
 ESTATE = """\
@@ -32,8 +33,8 @@ topics:
 @pytest.mark.parametrize("seed", range(examples(100)))
 def test_entries_can_be_added_in_any_order(seed):
     rng = Random(seed)
-    text = yaml.safe_dump(mixed_estate(rng), sort_keys=False)
-    expected = oracle.parse(text)
+    topology = random_topology(rng, edges=True, static_rows=True, colours=True, tables=False, recovery=False)
+    text, expected = text_of(topology), RoutedNetwork(topology)
     names = list(expected.brokers)
     overlay = build_overlay(context_of(text).topology, routed=())
     relays = may_relay(overlay)
@@ -41,11 +42,11 @@ def test_entries_can_be_added_in_any_order(seed):
         overlay = with_routes(overlay, rng.choices(range(overlay.n), k=3), rng.choices(range(overlay.n), k=3))
     complete = with_routes(overlay)
     assert complete.routed is None
-    for colour, (name, failure) in enumerate(expected.colours.items()):
-        for (at, to), via in oracle.tables_in(expected, name, failure).items():
-            if at in failure[1]:
+    for colour, scenario in enumerate(declared_scenarios(expected)):
+        for (at, to), via in first_hops(expected, scenario).items():
+            if at in scenario.failed:
                 continue
-            hop = NO_HOP if via != to and via in expected.stubs else names.index(via)
+            hop = NO_HOP if via != to and via in expected.edges else names.index(via)
             for source in (overlay, complete):
                 assert entry(source, colour, names.index(to), names.index(at))[0] == hop
             assert via == to or hop == NO_HOP or relays[hop]

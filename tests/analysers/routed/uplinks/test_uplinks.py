@@ -13,8 +13,6 @@ from momlint.base.access import Access
 from momlint.model.topology.files import read_file
 from momlint.model.topology.load import load_source
 from momlint.run.workers.inventory_pairs import pair_rows
-from tests.analysers.routed.uplinks.designs import faults, irregular_design, scenarios
-from tests.support.budget import examples
 from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -159,23 +157,3 @@ def test_workers_give_the_same_report():
 def test_the_solver_notices_a_search_that_finds_nothing(text, monkeypatch):
     monkeypatch.setattr(UplinkSearch, "_crossings", lambda *_: [])
     assert codes(momlint.check_text(text)) == ["MOM902 error"]
-
-
-@pytest.mark.slow
-def test_both_engines_agree_with_the_oracle():
-    seen = set()
-    for seed in range(examples(150)):
-        design = irregular_design(seed)
-        expected = set()
-        for name, topic in design["topics"].items():
-            for failed in scenarios(design):
-                expected.update((name, fault) for fault in faults(design, topic, failed))
-        found = set()
-        for finding in momlint.check_text(json.dumps(design, indent=1)).findings:
-            assert finding.code not in ("MOM102", "MOM901", "MOM902"), (seed, finding.message)
-            if finding.code in ("MOM308", "MOM601", "MOM602", "MOM604"):
-                fault = "lost" if "hub" in finding.data else "late"
-                found.update((name, fault) for name in finding.affected.topics)
-                seen.add((finding.code, fault))
-        assert found == expected, seed
-    assert seen >= {("MOM308", "lost"), ("MOM308", "late")}

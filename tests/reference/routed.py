@@ -1,0 +1,398 @@
+"""Defines what a routed topology means. It follows each message through every failure, tie and uplink.
+
+The input is the long form of a valid file, as a dict. A failure is the set of the names of its links and brokers. This
+program imports nothing of momlint. It prefers clarity to speed, so it suits only small topologies.
+"""
+
+import re
+from decimal import Decimal
+from functools import cache
+from itertools import combinations, product
+from typing import NamedTuple
+
+ROLES = "publishers", "subscribers"
+#: The name of the one requirement of a file without topics.
+ALL_PAIRS = ""
+#: These faults refute a requirement. The others (`tie-lost`, `tie-late`, `tie-long`, `core-cut`) withhold its proof.
+REFUTING = frozenset({"cut", "lost", "late", "long"})
+_SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
+
+
+class Scenario(NamedTuple):
+    """The links and brokers that are down, and the colour that declares them, if any."""
+
+    failed: frozenset = frozenset()
+    colour: str | None = None
+
+
+NORMAL = Scenario()
+
+
+class Arc(NamedTuple):
+    """One direction of a link. `cost` is what the shortest paths minimise."""
+
+    link: str
+    tail: str
+    head: str
+    cost: Decimal
+    latency: Decimal
+
+
+class Path(NamedTuple):
+    """The way of one message. `end` is ``arrived``, ``looped`` or ``dropped``."""
+
+    brokers: tuple
+    arcs: tuple
+    end: str
+
+
+class Route(NamedTuple):
+    """A publisher's home broker and a subscriber's home broker, which the entry `topic` requires."""
+
+    topic: str
+    publisher: str
+    subscriber: str
+
+
+class Row(NamedTuple):
+    """A row of a routing table. `table`, `dest` and `via` may be patterns."""
+
+    table: str
+    dest: str
+    via: str
+
+
+def link_name(link):
+    """Return the id of a link, or its default."""
+    return link.get("id") or ("--".join(link["between"]) if "between" in link else f"{link['from']}->{link['to']}")
+
+
+def number(value):
+    """Return a number of the file exactly, so that 0.1 and 0.2 add up to 0.3."""
+    return Decimal(str(value))
+
+
+@cache
+def matches(pattern, name):
+    """Return whether a name, or each name that a narrower pattern stands for, matches a pattern."""
+    return re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name) is not None
+
+
+def overlap(first, second):
+    """Return whether some topic matches two MQTT filters."""
+    first, second = first.split("/"), second.split("/")
+    for first_level, second_level in zip(first, second, strict=False):
+        if "#" in (first_level, second_level):
+            return True
+        if first_level != second_level and "+" not in (first_level, second_level):
+            return False
+    shorter, longer = sorted((first, second), key=len)
+    return longer[len(shorter) :] in ([], ["#"])
+
+
+def subsets(items, most):
+    """Return each choice of at most `most` items."""
+    return [chosen for size in range(most + 1) for chosen in combinations(items, size)]
+
+
+class RoutedNetwork:
+    """The meaning of one routed topology. Start reading at `faults`."""
+
+    def __init__(self, topology):
+        self.brokers = {name: attributes or {} for name, attributes in topology["brokers"].items()}
+        self.topics = topology.get("topics") or {}
+        self.routing = topology.get("routing") or {}
+        self.failures = topology.get("failures") or {}
+        self.takeover = self.failures.get("takeover") or {}
+        self.recovery = self.failures.get("recovery") or {}
+        self.unprotected = set(self.failures.get("unprotected") or ())
+        self.edges = {name for name, attributes in self.brokers.items() if not attributes.get("transit", True)}
+        self.has_only_tables = self.routing.get("protocol") == "tables"
+        self.heals = self.routing.get("after_failure", "keep" if self.has_only_tables else "heal") == "heal"
+        self.arcs = [arc for link in topology.get("links") or () for arc in self._arcs_of(link)]
+        self.groups = {}  # A group cannot contain another one.
+        self.groups = {name: self.named(items) for name, items in (topology.get("groups") or {}).items()}
+        self.colours = {name: self.named(items) for name, items in (self.failures.get("colours") or {}).items()}
+        self.tolerated = self.failures_within(self.failures.get("tolerate", "none"))
+        # Many messages share a failure and a destination.
+        self.working, self.reachable, self.distances = cache(self.working), cache(self.reachable), cache(self.distances)
+        self.next_hops, self.paths = cache(self.next_hops), cache(self.paths)
+
+    # -- Links and failures ------------------------------------------------------------------------------------------
+
+    def _arcs_of(self, link):
+        directions = [link["between"], link["between"][::-1]] if "between" in link else [(link["from"], link["to"])]
+        for tail, head in directions:
+            values = {}
+            for key, default in (("cost", 1), ("latency_ms", 0)):
+                value = link.get(key, default)
+                values[key] = number(value.get(f"{tail}->{head}", default) if isinstance(value, dict) else value)
+            cost = values["latency_ms" if self.routing.get("metric") == "latency" else "cost"]
+            yield Arc(link_name(link), tail, head, cost, values["latency_ms"])
+
+    def named(self, items):
+        """Return the links and brokers that the items of a colour or a group stand for."""
+        failed = set()
+        for item in items or ():
+            # `a--b` names both of two opposite one-way links.
+            links = {arc.link for arc in self.arcs if item in (f"{arc.tail}--{arc.head}", f"{arc.head}--{arc.tail}")}
+            failed |= self.groups.get(item, links or {item})
+        return frozenset(failed)
+
+    def failures_within(self, tolerate):
+        """Return each failure that a value of `tolerate` covers. A colour is covered if it equals one of them."""
+        # Two opposite one-way links are two links, so they count as two failures.
+        links = sorted({arc.link for arc in self.arcs})
+        sites = {}
+        for name, attributes in self.brokers.items():
+            if "site" in attributes:
+                sites.setdefault(attributes["site"], set()).add(name)
+        covered = set()
+        for item in tolerate if isinstance(tolerate, list) else [tolerate]:
+            case = _SHORT_FORMS[item] if isinstance(item, str) else item
+            for some_links, some_brokers, some_groups, some_sites in product(
+                subsets(links, case.get("links", 0)),
+                subsets(case.get("among", self.brokers), case.get("brokers", 0)),
+                subsets(self.groups.values(), case.get("groups", 0)),
+                subsets(sites.values(), case.get("sites", 0)),
+            ):
+                covered.add(frozenset().union(some_links, some_brokers, *some_groups, *some_sites))
+        return covered - {NORMAL.failed}
+
+    def scenarios(self):
+        """Return the declared colours, and normal operation and each tolerated failure unless a colour declares it."""
+        declared = [Scenario(failed, name) for name, failed in self.colours.items()]
+        others = {NORMAL.failed, *self.tolerated}.difference(self.colours.values())
+        return declared + [Scenario(failed) for failed in sorted(others, key=sorted)]
+
+    def working(self, failed, closed=frozenset()):
+        """Return the arcs that a failure leaves, without the `closed` ones."""
+        return [arc for arc in self.arcs if failed.isdisjoint((arc.link, arc.tail, arc.head)) and arc not in closed]
+
+    def reachable(self, failed, source):
+        """Return the brokers to which a path leads from `source`. No path passes through an edge."""
+        reached = [source]
+        for broker in reached:
+            if broker == source or broker not in self.edges:
+                reached.extend({arc.head for arc in self.working(failed) if arc.tail == broker}.difference(reached))
+        return set(reached)
+
+    def targets(self, home, role):
+        """Return the failover targets of the publishers or the subscribers of a broker."""
+        targets = self.takeover.get(home, [])
+        targets = targets[role] if isinstance(targets, dict) else targets
+        return [targets] if isinstance(targets, str) else targets
+
+    def server(self, failed, home, role):
+        """Return the broker that serves the clients of `home`, or None. A target's own targets do not count."""
+        return next((broker for broker in (home, *self.targets(home, role)) if broker not in failed), None)
+
+    # -- Forwarding --------------------------------------------------------------------------------------------------
+
+    def distances(self, failed, dest, closed):
+        """Return the cost of the cheapest path to `dest` from each broker that has one."""
+        distances, has_changed = {dest: 0}, True
+        while has_changed:
+            has_changed = False
+            for arc in self.working(failed, closed):
+                if arc.head in distances and self._accepts(arc.head, dest):
+                    cost = arc.cost + distances[arc.head]
+                    if arc.tail not in distances or cost < distances[arc.tail]:
+                        distances[arc.tail], has_changed = cost, True
+        return distances
+
+    def _accepts(self, broker, dest):
+        return broker == dest or broker not in self.edges
+
+    def shortest_hops(self, failed, broker, dest, closed=frozenset()):
+        """Return the next hops of all cheapest paths, in the order of `brokers`."""
+        distances, hops = self.distances(failed, dest, closed), set()
+        for arc in self.working(failed, closed):
+            leads_on = arc.tail == broker and arc.head in distances and self._accepts(arc.head, dest)
+            if leads_on and distances[broker] == arc.cost + distances[arc.head]:
+                hops.add(arc.head)
+        return [name for name in self.brokers if name in hops]
+
+    def _rows(self, colour):
+        """Yield the rows of the recovery tables in a colour, or else those of `routing.tables`."""
+        for table, rows in self.recovery.items():
+            for row in rows:
+                if colour in row.get("colours", self.colours) and colour not in row.get("except", ()):
+                    yield Row(table, row["to"], row["via"])
+        if not self.recovery:
+            for table, dests_by_hop in self.routing.get("tables", {}).items():
+                yield from (Row(table, dest, via) for via, dests in dests_by_hop.items() for dest in dests)
+
+    def configured_hop(self, colour, broker, dest):
+        """Return the next hop of the row with the narrowest destination, and then the narrowest table, or None."""
+        best = None
+        for row in self._rows(colour):
+            if not matches(row.table, broker) or not matches(row.dest, dest):
+                continue
+            if row.via == broker and row.table != broker:
+                continue  # In a table for a pattern, a broker skips the rows that lead to itself.
+            if best is None:
+                best = row
+            elif row.dest != best.dest:
+                best = row if matches(best.dest, row.dest) else best
+            elif row.table != best.table and matches(best.table, row.table):
+                best = row
+        return best and (dest if best.via == best.dest else best.via)
+
+    def _is_withdrawn(self, failed, broker, via):
+        # A row names a neighbour, and not a link. It therefore moves to a parallel link, and stays while one works.
+        links = {arc.link for arc in self.arcs if (arc.tail, arc.head) == (broker, via)}
+        is_down = via in failed or bool(links and links <= failed)
+        return is_down and self.routing.get("static_rows") == "withdraw"
+
+    def next_hops(self, scenario, broker, dest, closed=frozenset()):
+        """Return each neighbour to which a broker may send a message. momlint itself takes the first."""
+        failed, via = scenario.failed, self.configured_hop(scenario.colour, broker, dest)
+        if self.recovery:
+            return [via] if via else []
+        if self.has_only_tables:
+            # With `heal`, the tables apply only in normal operation. After any failure, all brokers compute paths.
+            if self.heals and failed:
+                return self.shortest_hops(failed, broker, dest, closed)
+            return [via] if via else []
+        # The computed path replaces a withdrawn row, even if a wider row matches too.
+        if via and not self._is_withdrawn(failed, broker, via):
+            return [via]
+        return self.shortest_hops(failed if self.heals else NORMAL.failed, broker, dest, closed)
+
+    def paths(self, scenario, source, dest, closed=frozenset()):
+        """Return the path of a message for each way to break ties. momlint itself follows the first."""
+        return list(self._continued(scenario, (source,), (), dest, closed))
+
+    def _continued(self, scenario, brokers, arcs, dest, closed):
+        at = brokers[-1]
+        if at == dest or at in brokers[:-1]:
+            yield Path(brokers, arcs, "arrived" if at == dest else "looped")
+            return
+        for hop in self.next_hops(scenario, at, dest, closed) or [None]:
+            parallel = [arc for arc in self.working(scenario.failed, closed) if (arc.tail, arc.head) == (at, hop)]
+            if not parallel or not self._accepts(hop, dest):
+                yield Path(brokers, arcs, "dropped")
+                continue
+            for arc in parallel:
+                if arc.cost == min(other.cost for other in parallel):
+                    yield from self._continued(scenario, (*brokers, hop), (*arcs, arc), dest, closed)
+
+    def uplinks(self, failed, broker, role):
+        """Return the working arcs over which an edge's publishers or subscribers reach a transit broker."""
+        # Parallel links are separate uplinks. A link between two edges is none.
+        arcs = []
+        for arc in self.working(failed) if broker in self.edges else ():
+            near, far = (arc.tail, arc.head) if role == "publishers" else (arc.head, arc.tail)
+            if near == broker and far not in self.edges:
+                arcs.append(arc)
+        return arcs
+
+    def unused_uplinks(self, failed, source, dest):
+        """Yield the arcs that are closed, for each choice of uplinks that the ends of a route may have made."""
+        if self.routing.get("uplinks") != "one":
+            yield frozenset()
+            return
+        outward, inward = self.uplinks(failed, source, "publishers"), self.uplinks(failed, dest, "subscribers")
+        for chosen in product(outward or [None], inward or [None]):
+            yield frozenset(outward + inward).difference(chosen)
+
+    def latency(self, path):
+        """Return the milliseconds that a message spends on its links and brokers, including both ends."""
+        processing = sum(number(self.brokers[broker].get("processing_ms", 0)) for broker in path.brokers)
+        return processing + sum(arc.latency for arc in path.arcs)
+
+    # -- Requirements ------------------------------------------------------------------------------------------------
+
+    def routes(self):
+        """Return the required routes. A subscriber needs the publishers of each entry that overlaps its own."""
+        if not self.topics:
+            return [Route(ALL_PAIRS, *pair) for pair in product(self.brokers, repeat=2)]
+        routes = []
+        for (name, entry), (other_name, other) in product(self.topics.items(), repeat=2):
+            # Sharing is not transitive. `a/1` and `a/2` both overlap `a/+`, but share nothing with each other.
+            if overlap(entry.get("topic", name), other.get("topic", other_name)):
+                pairs = product(other.get("publishers", ()), entry.get("subscribers", ()))
+                routes += [Route(name, *pair) for pair in pairs]
+        return list(dict.fromkeys(routes))
+
+    def servers(self, failed, route):
+        """Return the brokers that serve the two ends of a route. An end without one is None."""
+        return self.server(failed, route.publisher, "publishers"), self.server(failed, route.subscriber, "subscribers")
+
+    def cut_faults(self, failed, route):
+        """Return the faults of a route that has no path."""
+        if failed not in self.tolerated or route.subscriber not in self.reachable(NORMAL.failed, route.publisher):
+            return {"cut"}
+        source, dest = self.servers(failed, route)
+        core = set(self.brokers) - self.edges - self.unprotected - failed
+        ends_reach_core = []
+        if {route.publisher, source} <= self.unprotected:
+            ends_reach_core.append(not core.isdisjoint(self.reachable(failed, source)))
+        if {route.subscriber, dest} <= self.unprotected:
+            ends_reach_core.append(any(dest in self.reachable(failed, broker) for broker in core))
+        if not ends_reach_core:
+            return {"cut"}
+        return {"core-cut"} if all(ends_reach_core) else set()
+
+    def path_faults(self, failed, topic, path):
+        """Return ``lost``, or ``late`` and ``long`` if a path exceeds the latency and the hops that a topic allows."""
+        if path.end != "arrived":
+            return {"lost"}
+        entry, faults = self.topics.get(topic, {}), set()
+        budgets = entry.get("max_latency_ms", {})
+        if not isinstance(budgets, dict):
+            budgets = {"failure": budgets}
+        for key in ("failure",) if failed else ("normal", "failure"):
+            if key in budgets and self.latency(path) > number(budgets[key]):
+                faults.add("late")
+        if "max_hops" in entry and len(path.arcs) > entry["max_hops"]:
+            faults.add("long")
+        return faults
+
+    def route_faults(self, scenario, route):
+        """Return what goes wrong with the messages of a route in a scenario."""
+        failed = scenario.failed
+        source, dest = self.servers(failed, route)
+        if source is None or dest is None:
+            return set()
+        if dest not in self.reachable(failed, source):
+            return self.cut_faults(failed, route)
+        if self.recovery and scenario.colour is None:
+            return set()  # The brokers have no table to follow. See `file_faults`.
+        faults = set()
+        for closed in self.unused_uplinks(failed, source, dest):
+            first, *tied = self.paths(scenario, source, dest, closed)
+            faults |= self.path_faults(failed, route.topic, first)
+            for path in tied:
+                faults |= {f"tie-{fault}" for fault in self.path_faults(failed, route.topic, path)}
+        return faults
+
+    def faults(self):
+        """Return the faults of each requirement, in all scenarios. A requirement without any holds."""
+        faults = {name: set() for name in self.topics or [ALL_PAIRS]}
+        for scenario, route in product(self.scenarios(), self.routes()):
+            faults[route.topic] |= self.route_faults(scenario, route)
+        return faults
+
+    def file_faults(self):
+        """Return the errors that belong to no single requirement."""
+        faults, scenarios = set(), self.scenarios()
+        needs_colours = self.recovery or (any(self.colours.values()) and not self.heals)
+        if needs_colours and any(colour is None and (failed or self.recovery) for failed, colour in scenarios):
+            faults.add("no-colour")
+        # One entry of `takeover` makes a target compulsory for each broker that has clients and may fail.
+        clients = {broker for entry in self.topics.values() for role in ROLES for broker in entry.get(role, ())}
+        for (failed, colour), home, role in product(scenarios if self.takeover else (), self.brokers, ROLES):
+            if home not in self.takeover:
+                if home in failed and (home in clients or not self.topics):
+                    faults.add("no-target")
+            elif self.server(failed, home, role) is None and (colour or not self.recovery):
+                faults.add("no-target")
+        return faults
+
+    def is_sound(self):
+        """Return whether `check` must prove the topology."""
+        if self.file_faults():
+            return False
+        return not any(self.route_faults(*case) for case in product(self.scenarios(), self.routes()))

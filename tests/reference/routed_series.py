@@ -1,0 +1,195 @@
+"""Compares `check` with the reference on random routed topologies.
+
+python -m tests.reference.routed_series --count 2000
+python -m tests.reference.routed_series --show 17
+"""
+
+import argparse
+import sys
+from collections import Counter
+from contextlib import nullcontext
+from random import Random
+
+import yaml
+
+import momlint
+from tests.reference.routed import REFUTING, RoutedNetwork, Scenario
+from tests.reference.routed_generator import random_topology
+from tests.support.reductions import forced_reductions
+
+#: These rules doubt a file for how it is written, and say nothing about its messages.
+_ABOUT_FORM = {"MOM205", "MOM401", "MOM404", "MOM503", "MOM603"}
+#: The rule that reports each fault of a budget.
+_BUDGET_RULES = {"late": "MOM601", "long": "MOM602"}
+_ENGINES = "auto", "graph", "auto", "graph", "auto", "graph", "smt"
+
+
+def text_of(topology):
+    """Write a topology as YAML, with one line for each link, topic and row."""
+    sections = {key: value for key, value in topology.items() if value}
+    return yaml.dump(sections, Dumper=_Dumper, sort_keys=False, default_flow_style=None, width=1000)
+
+
+class _Dumper(yaml.CSafeDumper):
+    def ignore_aliases(self, data):
+        return True
+
+
+def checked(topology, engine="graph", *, is_reduced=False):
+    """Return the report of `check`."""
+    with forced_reductions() if is_reduced else nullcontext():
+        return momlint.check_text(text_of(topology), "topology.yaml", engine=engine)
+
+
+def results_of(report):
+    """Return ``holds``, ``fails``, ``doubted`` or ``undecided`` for each entry of `topics`."""
+    results = {}
+    for entry, proof in zip(report.verdict.requirements, report.proof.requirements, strict=True):
+        codes = {finding.code for finding in entry.findings} - _ABOUT_FORM
+        if entry.state == "fails":
+            results[entry.topic] = "fails"
+        elif proof.undecided:
+            results[entry.topic] = "undecided"
+        elif entry.routes and (codes or proof.unchecked):
+            results[entry.topic] = "doubted"
+        else:
+            results[entry.topic] = "holds"
+    return results
+
+
+def expected_result(faults):
+    """Return the result of a requirement with some faults."""
+    if faults & REFUTING:
+        return "fails"
+    return "doubted" if faults else "holds"
+
+
+def is_beyond_check(network):
+    """Return whether `uplinks: one` meets a key with which the manual lets `check` leave a topic undecided."""
+    has_edge_link = any({arc.tail, arc.head} <= network.edges for arc in network.arcs)
+    has_fixed_routes = network.recovery or network.routing.get("tables") or not network.heals
+    return network.routing.get("uplinks") == "one" and bool(has_fixed_routes or has_edge_link)
+
+
+def differences(topology, report):
+    """Return what a report gets wrong."""
+    network = RoutedNetwork(topology)
+    faults = network.faults()
+    return [
+        *_wrong_results(network, faults, report),
+        *_wrong_status(network, faults, report),
+        *_wrong_rules(network, faults, report),
+        *_wrong_witnesses(network, report),
+        *_needed_items(topology, faults, report),
+    ]
+
+
+def _wrong_results(network, faults, report):
+    codes = {finding.code for finding in report.findings}
+    for topic, result in results_of(report).items():
+        expected = expected_result(faults[topic])
+        if expected == "holds" and "no-colour" in network.file_faults():
+            expected = "doubted"
+        if "MOM901" in codes and (result == "undecided" or (result == "fails" and faults[topic])):
+            continue  # `_wrong_rules` says whether MOM901 is right. The check may have followed the best uplinks.
+        if "MOM503" in codes and "cut" in faults[topic]:
+            continue  # MOM503 replaces MOM506 if the colour cuts every route. It doubts all requirements.
+        if result != expected:
+            yield f"{topic}: {result}, but the reference finds {sorted(faults[topic])}"
+
+
+def _wrong_status(network, faults, report):
+    codes, status = {finding.code for finding in report.findings}, report.verdict.status
+    all_faults = network.file_faults().union(*faults.values())
+    is_proved = status == "proved"
+    # MOM304 and MOM403 are errors even if no message uses their rows.
+    may_lack_proof = not codes.isdisjoint({*_ABOUT_FORM, "MOM304", "MOM403", "MOM901"})
+    must_fail = all_faults & REFUTING and "MOM901" not in codes
+    if (is_proved if all_faults else not (is_proved or may_lack_proof)) or (must_fail and status != "failed"):
+        yield f"{status}, but the reference finds {sorted(all_faults)}"
+
+
+def _wrong_rules(network, faults, report):
+    codes = {finding.code for finding in report.findings}
+    all_faults = network.file_faults().union(*faults.values())
+    is_allowed = {
+        "MOM402": "no-colour" in all_faults,
+        "MOM510": "core-cut" in all_faults,
+        "MOM901": is_beyond_check(network),
+        "MOM902": False,
+    }
+    is_needed = {
+        "MOM402": "no-colour" in all_faults and "MOM401" not in codes,
+        "MOM409": "no-target" in all_faults,
+        "MOM510": all_faults == {"core-cut"},
+    }
+    yield from (f"unexpected {code}" for code in codes if code.startswith("MOM1") or not is_allowed.get(code, True))
+    yield from (f"{code} is missing" for code in is_needed if is_needed[code] and code not in codes)
+    for fault, rule in _BUDGET_RULES.items() if "MOM901" not in codes else ():
+        exceeding = {topic for topic in faults if fault in faults[topic]}
+        named, over_uplinks = (_topics_named(report, code) for code in (rule, "MOM308"))
+        if not named <= exceeding <= named | over_uplinks:
+            yield f"{rule} names {sorted(named)}, and the reference {sorted(exceeding)}"
+
+
+def _topics_named(report, code):
+    return {topic for finding in report.findings if finding.code == code for topic in finding.affected.topics}
+
+
+def _wrong_witnesses(network, report):
+    """Yield the loops and black holes whose example is not the path of a lost message."""
+    for finding in report.findings:
+        if finding.code in ("MOM302", "MOM303") and (witness := finding.witness) and not is_beyond_check(network):
+            scenario = Scenario(network.colours.get(witness.colour, frozenset(witness.cut)), witness.colour)
+            path = network.paths(scenario, witness.source or witness.walk[0], witness.destination)[0]
+            if path.end == "arrived" or witness.walk[: len(path.brokers)] != path.brokers:
+                yield f"{finding.code} shows {witness.walk}, and the reference {path.brokers}"
+
+
+def _needed_items(topology, faults, report):
+    """Yield the items of `unprotected` that MOM205 calls empty, although the results depend on them."""
+    for span in (finding.span for finding in report.findings if finding.code == "MOM205"):
+        line = text_of(topology).splitlines()[span.start.line - 1]
+        if line.strip().startswith("unprotected:"):
+            broker = line[span.start.column - 1 : span.end.column - 1]
+            others = [other for other in topology["failures"]["unprotected"] if other != broker]
+            if (
+                RoutedNetwork(topology | {"failures": topology["failures"] | {"unprotected": others}}).faults()
+                != faults
+            ):
+                yield f"MOM205 calls {broker} empty"
+
+
+def compare(seed):
+    """Check one random topology. Return its status, and what the report gets wrong."""
+    topology = random_topology(Random(seed))
+    report = checked(topology, _ENGINES[seed % len(_ENGINES)], is_reduced=seed % 4 == 0)
+    kind = "sound" if RoutedNetwork(topology).is_sound() else "faulty"
+    return f"{kind}, {report.verdict.status}", differences(topology, report)
+
+
+def run_series(compare_seed, description):
+    """Run a series from the command line. `compare_seed` returns a label to count, and the differences."""
+    parser = argparse.ArgumentParser(description=description)
+    parser.add_argument("--first", type=int, default=0, help="the first seed")
+    parser.add_argument("--count", type=int, default=2000, help="the number of files")
+    parser.add_argument("--show", type=int, metavar="SEED", help="print the file of one seed")
+    arguments = parser.parse_args()
+    if arguments.show is not None:
+        sys.stdout.write(text_of(random_topology(Random(arguments.show))))
+        return 0
+    labels, failed = Counter(), 0
+    for seed in range(arguments.first, arguments.first + arguments.count):
+        label, wrong = compare_seed(seed)
+        labels[label] += 1
+        failed += bool(wrong)
+        for difference in wrong:
+            print(f"seed {seed}: {difference}", flush=True)
+    for label, count in sorted(labels.items()):
+        print(f"{count:6} {label}")
+    print(f"{failed} of {arguments.count} files differ")
+    return int(failed > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(run_series(compare, __doc__.splitlines()[0]))

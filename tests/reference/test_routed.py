@@ -1,0 +1,72 @@
+"""Runs a sample of the routed series, and compares the routed reference with the examples of the manual."""
+
+from itertools import product
+from pathlib import Path
+from random import Random
+
+import pytest
+import yaml
+
+from tests.analysers.routed.engines.nusmv import nusmv
+from tests.reference.routed import RoutedNetwork
+from tests.reference.routed_generator import random_topology
+from tests.reference.routed_laws import broken_laws
+from tests.reference.routed_series import checked, compare, differences
+from tests.support.budget import ALL
+
+RULES = Path(__file__).parents[2] / "rules"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2000 if ALL else 40))
+def test_check_agrees_with_the_reference(seed):
+    assert compare(seed)[1] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(200 if ALL else 4))
+def test_nusmv_agrees_with_the_reference(seed):
+    nusmv()
+    topology = random_topology(Random(f"nusmv {seed}"))
+    assert differences(topology, checked(topology, "nusmv")) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2000 if ALL else 12))
+def test_the_laws_hold(seed):
+    assert broken_laws(seed)[1] == []
+
+
+def test_a_colour_for_normal_operation_does_not_make_fixed_routes_need_further_colours():
+    topology = {
+        "momlint": 1,
+        "brokers": {"oslo": {}, "bern": {}},
+        "links": [{"id": name, "between": ["oslo", "bern"]} for name in ("dsl", "lte")],
+        "routing": {"after_failure": "keep"},
+        "failures": {"tolerate": {"links": 1}, "colours": {"green": []}},
+    }
+    assert checked(topology).verdict.status == "proved"
+
+
+def long_form(text):
+    """Expand the few short forms that the examples of the rules use."""
+    topology = yaml.safe_load(text)
+    if isinstance(topology["brokers"], list):
+        topology["brokers"] = dict.fromkeys(topology["brokers"])
+    topology["links"] = [link if isinstance(link, dict) else {"between": link} for link in topology["links"]]
+    topology.setdefault("failures", {}).setdefault("colours", topology.pop("colours", None))
+    if topology.get("routing", {}).pop("product", None) == "zenoh":
+        topology["routing"]["uplinks"] = "one"
+    return topology
+
+
+@pytest.mark.parametrize(
+    ("code", "fault"),
+    [("MOM307", "tie-lost"), ("MOM308", "lost"), ("MOM506", "cut"), ("MOM510", "core-cut")],
+)
+def test_the_reference_agrees_with_the_examples_of_a_rule(code, fault):
+    (file,) = RULES.glob(f"*/{code}-*.yaml")
+    rule = yaml.safe_load(file.read_text())
+    wrong, corrected = (RoutedNetwork(long_form(rule[key])) for key in ("bad", "good"))
+    assert set().union(*(wrong.route_faults(*case) for case in product(wrong.scenarios(), wrong.routes()))) == {fault}
+    assert corrected.is_sound()
