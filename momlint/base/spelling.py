@@ -11,6 +11,8 @@ WORD: Final = re.compile(r"[^\W_]+")
 _DIGITS: Final = re.compile(r"[0-9]+")
 #: Shorter words are often one edit apart by chance.
 _SHORTEST: Final = 5
+#: A shorter name of a broker is often one edit from another by chance.
+_SHORTEST_NAME: Final = 4
 _MAX_COMPARED: Final = 200
 #: Comparing with more names than this takes longer than the hint is worth.
 _MAX_NAMES = 20_000
@@ -154,3 +156,25 @@ def is_slip(written: str, meant: str) -> bool:
 def differ_in_number(first: str, second: str) -> bool:
     """Return whether two words are equal apart from their digits, as ``site1`` and ``site2`` are."""
     return _DIGITS.sub("", first) == _DIGITS.sub("", second)
+
+
+def is_misspelling(host: str, name: str) -> bool:
+    """Return whether a host is one typing error from a name, and not its sibling, as ``mq-2`` and ``mq-uk`` may be."""
+    if not is_near(host, name, 1) or differ_in_number(host, name):
+        return False
+    written, meant = WORD.findall(host.lower()), WORD.findall(name.lower())
+    if len(written) != len(meant):
+        return "".join(written) == "".join(meant)
+    is_one_word = len(written) == 1
+    return all(
+        sorted(word) == sorted(other) or is_slip(word, other) or (is_one_word and len(word) != len(other))
+        for word, other in zip(written, meant, strict=True)
+    )
+
+
+def only_misspelt(written: str, names: Iterable[str]) -> str | None:
+    """Return the name for which a word is a typing error, if no other name is one edit away."""
+    match [name for name in names if is_near(written, name, 1)]:
+        case [meant] if len(meant) >= _SHORTEST_NAME and is_misspelling(written, meant):
+            return meant
+    return None

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import csv
 import re
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import groupby
 
 from momlint.base.phrasing import phrase
 
 #: The header must be within this many lines of the top.
 HEADER_LINES = 20
 _DELIMITERS = ",;\t|"
-_QUOTED = re.compile(r' *"(?:[^"]|"")*+"')
+_QUOTED = re.compile(r' *"(?:[^"]++|"")*+"')
 
 
 class InvalidCsv(Exception):
@@ -35,24 +36,41 @@ def find_header(lines: Sequence[str], wanted: Collection[str]) -> tuple[int, str
     first_line = lines[0] if lines else ""
     header = 0, next((delimiter for delimiter in _DELIMITERS if delimiter in first_line), ",")
     best_score = (0, 0)
+    top = lines[:HEADER_LINES]
     for delimiter in _DELIMITERS:
-        for index, line in enumerate(lines[:HEADER_LINES]):
-            cells = next(csv.reader([line[: csv.field_size_limit()]], delimiter=delimiter))
-            keys = [column_key(cell) for cell in cells if cell.strip()]
-            found = len(set(keys).intersection(wanted))
-            if found and (found, len(keys)) > best_score:
-                header, best_score = (index, delimiter), (found, len(keys))
-            if len(keys) > 1:
+        for index, line in enumerate(top):
+            found, filled = _score([line], delimiter, wanted)
+            # A quoted heading may continue on the next line.
+            continued = _score(top[index:], delimiter, wanted)
+            if continued[0] > found:
+                found, filled = continued
+            if found and (found, filled) > best_score:
+                header, best_score = (index, delimiter), (found, filled)
+            if filled > 1:
                 break
     return header
 
 
+def _score(lines: Sequence[str], delimiter: str, wanted: Collection[str]) -> tuple[int, int]:
+    """Count the `wanted` keys and the filled cells in the row that starts `lines`."""
+    longest = csv.field_size_limit() // len(lines)
+    cells = next(csv.reader((line[:longest] for line in lines), delimiter=delimiter))
+    keys = [column_key(cell) for cell in cells if cell.strip()]
+    return len(set(keys).intersection(wanted)), len(keys)
+
+
 def records(
-    lines: Iterable[str], delimiter: str, skipped: int, *, is_padded: bool = False
+    lines: Iterable[str],
+    delimiter: str,
+    skipped: int,
+    *,
+    is_padded: bool = False,
+    is_remark: Callable[[str], object] = lambda _: False,
 ) -> Iterator[tuple[int, list[str]]]:
     """Yield the first line number and the cells of the header, and then of each filled row. Raise `InvalidCsv`.
 
     `lines` start at the header, which follows `skipped` lines. With `is_padded`, spaces may precede a quoted cell.
+    A line may have any number of cells if `is_remark` accepts the first.
     """
     reader = csv.reader(lines, delimiter=delimiter, strict=True, skipinitialspace=is_padded)
     last_line = skipped
@@ -65,7 +83,7 @@ def records(
             line, last_line = last_line + 1, skipped + reader.line_num
             if not any(map(str.strip, cells)):
                 continue
-            if len(cells) != len(header):
+            if len(cells) != len(header) and not is_remark(cells[0].strip()):
                 help_ = "put double quotes around any field that contains a comma"
                 if len(cells) < len(header):
                     help_ = "give the row a field for each column, or remove it"
@@ -88,3 +106,13 @@ def cell_ranges(text: str, start: int, delimiter: str) -> list[tuple[int, int]]:
         if end[0] != delimiter:
             return ranges
         start = end.end()
+
+
+def row_pattern(delimiter: str, width: int, columns: Collection[int]) -> re.Pattern[str]:
+    """Return the pattern of a row with `width` cells. It has a group for each run of neighbouring `columns`."""
+    cell = rf"(?:{_QUOTED.pattern})?+[^{delimiter}\r\n]*+"
+    runs = []
+    for is_grouped, run in groupby(range(width), columns.__contains__):
+        cells = rf"{cell}(?:[{delimiter}]{cell}){{{len(list(run)) - 1}}}"
+        runs.append(f"({cells})" if is_grouped else cells)
+    return re.compile(f"[{delimiter}]".join(runs))

@@ -116,13 +116,7 @@ def decode(data: bytes) -> tuple[Text, list[Problem], bool]:
     characters become U+FFFD, and the first of each kind is reported. A file without a byte order mark is binary if it
     has both zero bytes and undecodable bytes.
     """
-    encoding, skip = "utf-8", 0
-    starts_with_ascii = data[:2].isascii() and 0 not in data[:2]
-    if not starts_with_ascii:
-        for pattern, name, length in _ENCODINGS:
-            if pattern.match(data):
-                encoding, skip = name, length
-                break
+    encoding, skip = _encoding_of(data)
     body = data[skip:] if skip else data
     problems: list[Problem] = []
     try:
@@ -141,6 +135,29 @@ def decode(data: bytes) -> tuple[Text, list[Problem], bool]:
         problems.append(forbidden(text))
         text = Text(_CONTROL_WIDE.sub(REPLACEMENT, decoded))
     return text, problems, True
+
+
+def _encoding_of(data: bytes) -> tuple[str, int]:
+    """Return the encoding of a file, and the length of its byte order mark."""
+    starts_with_ascii = data[:2].isascii() and 0 not in data[:2]
+    if not starts_with_ascii:
+        for pattern, name, length in _ENCODINGS:
+            if pattern.match(data):
+                return name, length
+    return "utf-8", 0
+
+
+def replaced_character(data: bytes, offset: int) -> str | None:
+    """Name the forbidden character that `decode` has replaced at an offset of its text. An invalid byte gives None."""
+    encoding, skip = _encoding_of(data)
+    character = data[skip:].decode(encoding, "replace")[offset]
+    return None if character == REPLACEMENT else _character_name(ord(character))
+
+
+def _character_name(code: int) -> str:
+    if code in _CONTROL_NAMES:
+        return phrase("named-character", name=_CONTROL_NAMES[code], code=code)
+    return phrase("control-character", code=code)
 
 
 def _unused_characters(text: str, count: int) -> list[str]:
@@ -207,11 +224,6 @@ def _find_forbidden(decoded: str, body: bytes, encoding: str) -> Callable[[Text]
     more = sum(1 for _ in pattern.finditer(decoded)) - 1
 
     def build(text: Text) -> Problem:
-        name = (
-            phrase("named-character", name=_CONTROL_NAMES[code], code=code)
-            if code in _CONTROL_NAMES
-            else phrase("control-character", code=code)
-        )
         also = ""
         if more > 1:
             also = phrase("more-characters", more=more)
@@ -220,7 +232,7 @@ def _find_forbidden(decoded: str, body: bytes, encoding: str) -> Callable[[Text]
         return Problem(
             "MOM101",
             text.span(index, index + 1),
-            phrase("character-not-allowed", name=name, also=also),
+            phrase("character-not-allowed", name=_character_name(code), also=also),
             'remove it; in a quoted value write it as an escape ("\\x1b")',
         )
 

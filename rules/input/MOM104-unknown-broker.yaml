@@ -12,7 +12,8 @@ why: >-
 remedy: >-
   Correct the name, or declare the broker under `brokers`. Ids are compared as text.
 mend: >-
-  Corrects a name that is used once, if it is one typing error from exactly one broker. It never declares a broker.
+  Corrects a name that is used once, if it is one typing error from exactly one broker. In a CSV file, it also
+  corrects a column with capital letters, lost leading zeros or a repeated typing error. It never declares a broker.
 bad: |
   momlint: 1
   brokers: {london: , paris: }

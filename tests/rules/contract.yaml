@@ -10,6 +10,7 @@ MOM109: W unused-suppression
 MOM110: W ambiguous-variable
 MOM111: W unshared-variable
 MOM112: W row-repeats-link
+MOM113: W doubtful-row
 MOM201: W topic-without-subscriber
 MOM202: W topic-without-publisher
 MOM203: W isolated-broker

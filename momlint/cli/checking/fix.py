@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import io
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
@@ -116,7 +117,7 @@ def _diff(file: str, old: bytes, new: bytes, results: Iterable[FixResult]) -> st
 
     The context shrinks until it holds no secret. A secret in a changed line is masked.
     """
-    before, after = (data.decode("utf-8-sig").splitlines(keepends=True) for data in (old, new))
+    before, after = (list(io.StringIO(data.decode("utf-8-sig"), newline="")) for data in (old, new))
     masked: dict[str, str] = {}
     for version in (before, after):
         bare = [line.rstrip("\r\n") for line in version]
@@ -130,7 +131,8 @@ def _diff(file: str, old: bytes, new: bytes, results: Iterable[FixResult]) -> st
             break
     safe_lines = [_masked(line, masked) for line in lines]
     if safe_lines != lines:
-        complain(f"momlint: note: {file}: the diff masks a secret, so `patch` cannot apply it; run `momlint fix`")
+        why = "the diff masks a secret or an unused column, so `patch` cannot apply it"
+        complain(f"momlint: note: {file}: {why}; run `momlint fix`")
     return "".join(line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n" for line in safe_lines)
 
 

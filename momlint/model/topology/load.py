@@ -399,7 +399,7 @@ class Loader:
         self, documents: Sequence[ValidatedDocument], deployed: Sequence[Collection[str]] = ()
     ) -> list[ValidatedDocument]:
         """Return the documents with their selectors expanded. See `expand_selectors` for `deployed`."""
-        if not any(checked.model and has_selectors(checked.model) for checked in documents):
+        if not any(checked.has_rows or (checked.model and has_selectors(checked.model)) for checked in documents):
             return list(documents)
         from momlint.model.topology.short_forms.selecting import expand_selectors  # imported late to keep start-up fast
 

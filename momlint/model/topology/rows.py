@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from momlint.base.phrasing import phrase
 from momlint.findings import Place, Span
 
 if TYPE_CHECKING:
@@ -12,6 +13,20 @@ if TYPE_CHECKING:
 
 #: The label of the written entry in a finding that points to a row or cell.
 USED_BY_ENTRY = "this entry uses the row"
+ERROR_VALUE_HELP = "repair the formula in the spreadsheet, and export it again"
+#: An empty cell omits one of these keys, or its item of ``tags``.
+LABEL_KEYS = frozenset({"site", "address", "tags", "id"})
+#: A mistake in more cells of one column becomes one finding.
+MAX_ALIKE = 3
+
+
+def for_all_places(message: str, count: int) -> str:
+    """Return the message of one finding that stands for a mistake in `count` places."""
+    if count == 1:
+        return message
+    if count == 2:
+        return phrase("same-error-once", message=message)
+    return phrase("same-error", message=message, count=count - 1)
 
 
 class Use(NamedTuple):
@@ -19,6 +34,18 @@ class Use(NamedTuple):
 
     path: tuple[str | int, ...]
     variable: str
+
+    def is_in_topic(self, entry: Place) -> bool:
+        """Return whether the value becomes a part of a topic or a filter."""
+        return self.path[0] in ("topics", "topic", "arrives_as") if self.path else entry.section == "topics"
+
+
+class ColumnRepair(NamedTuple):
+    """The right value of each wrong cell in one `column` of a table."""
+
+    table: Table
+    column: int
+    replacements: Mapping[str, str]
 
 
 class RowEntry(NamedTuple):

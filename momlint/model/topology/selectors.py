@@ -78,6 +78,11 @@ class BrokerIndex:
             self._selected[cache_key] = {broker: selected[broker] for broker in self.in_order(selected)}
         return self._selected[cache_key]
 
+    @property
+    def asked(self) -> list[tuple[str, tuple[tuple[str, str], ...]]]:
+        """Return each selector so far that is not a declared name, with the values of its variables."""
+        return list(self._selected)
+
     def _select_simple(self, selector: str, bound: Bindings) -> Selected:
         selected: dict[str, list[Bindings]] = {}
         for broker, _, _, values in self._matches(selector, bound):

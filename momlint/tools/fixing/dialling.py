@@ -9,6 +9,7 @@ from typing import Final, Literal, NamedTuple
 from momlint.base.faults import FaultTrait, declared_fault
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrases_in, reason_of
+from momlint.base.spelling import is_misspelling
 from momlint.findings import Severity
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.facts.stores import Location
@@ -26,7 +27,6 @@ from momlint.readers.checks.hops.remote import Remote, Remotes
 from momlint.readers.inputs.opened import Opened
 from momlint.readers.inputs.overview import real_location
 from momlint.source.patching import Unpatchable
-from momlint.tools.fixing.misspellings import is_misspelling
 
 #: The registered ports of AMQP and MQTT over TLS.
 _TLS_PORTS: Final = (5671, 8883)

@@ -4,26 +4,9 @@ from __future__ import annotations
 
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import fields_of, phrases_in
-from momlint.base.spelling import WORD, differ_in_number, is_near, is_slip
+from momlint.base.spelling import is_misspelling, only_misspelt
 from momlint.findings import Finding
 from momlint.readers.inputs.opened import Opened
-
-#: A shorter name of a broker is often one edit from another by chance.
-_SHORTEST = 4
-
-
-def is_misspelling(host: str, name: str) -> bool:
-    """Return whether a host is one typing error from a name, and not its sibling, as ``mq-2`` and ``mq-uk`` may be."""
-    if not is_near(host, name, 1) or differ_in_number(host, name):
-        return False
-    written, meant = WORD.findall(host.lower()), WORD.findall(name.lower())
-    if len(written) != len(meant):
-        return "".join(written) == "".join(meant)
-    is_one_word = len(written) == 1
-    return all(
-        sorted(word) == sorted(other) or is_slip(word, other) or (is_one_word and len(word) != len(other))
-        for word, other in zip(written, meant, strict=True)
-    )
 
 
 def misspelt_client_name(finding: Finding) -> tuple[str, str] | None:
@@ -51,7 +34,5 @@ def misspelt_broker(finding: Finding, opened: Opened) -> tuple[str, str] | None:
         return None
     written = str(fields_of(finding.phrase)["name"])
     declared = {broker.id for loaded in opened.topologies if loaded.topology for broker in loaded.topology.brokers}
-    match [name for name in declared if is_near(written, name, 1)]:
-        case [meant] if len(meant) >= _SHORTEST and is_misspelling(written, meant):
-            return written, meant
-    return None
+    meant = only_misspelt(written, declared)
+    return (written, meant) if meant else None

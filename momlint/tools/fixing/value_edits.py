@@ -23,6 +23,7 @@ _MAX_OCCURRENCES: Final = 4
 _PACKAGING_KEY: Final = re.compile(r"(?m)^ *[\"']?(?:services|apiVersion|configMapGenerator|patches)[\"']? *:")
 #: What follows a word in the user information of a URL.
 _BEFORE_HOST: Final = re.compile(r"[^\s,;/\"']*@")
+_PLAIN_CELL: Final = re.compile(r"\w[\w ./-]*")
 _ANCHOR: Final = re.compile(r"&[\w-]+ +[\"']?$")
 
 
@@ -44,8 +45,8 @@ class EditableText:
     def patched(self, edits: Iterable[Patch]) -> bytes:
         """Return the content after some edits."""
         patches = Patches(self._data)
-        for edit in edits:
-            patches.put(*edit)
+        for edit in dict.fromkeys(edits):
+            patches.replace(patches.text.span(edit.start, edit.end), edit.text)
         return patches.made()
 
     def address_edits(self, span: Span, old: HostPort, new: HostPort) -> list[list[Patch]]:
@@ -68,6 +69,13 @@ class EditableText:
             if start <= edit.start < end:
                 return edit
         raise Unpatchable(f"a variable, an anchor or another file supplies `{old}`")
+
+    def cell_edit(self, span: Span, old: str, new: str) -> Patch:
+        """Return the edit that replaces the value of a cell and keeps its quotes, or raise `Unpatchable`."""
+        start = self._text.find(old, *self._offsets.range(span))
+        if start < 0 or not _PLAIN_CELL.fullmatch(new):
+            raise Unpatchable(f"`{new}` needs other quotes than its cell has")
+        return Patch(start, start + len(old), new)
 
     def part_in_cell(self, span: Span, old: str, new: str) -> tuple[str, str]:
         """Return the parts of two names that the cell at `span` supplies, or raise `Unpatchable`."""

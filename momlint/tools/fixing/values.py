@@ -20,6 +20,7 @@ from momlint.findings.masking import unmasked
 from momlint.readers.inputs.model import Unit
 from momlint.source.patching import Patch, Unpatchable
 from momlint.tools.fixing.checker import Checker, Snapshot
+from momlint.tools.fixing.columns import column_edit, column_repair
 from momlint.tools.fixing.dialling import DialledAddress, HostPort, dialled_addresses, replacements
 from momlint.tools.fixing.misspellings import misspelt_broker, misspelt_client_name, misspelt_key
 from momlint.tools.fixing.value_edits import EditableText
@@ -110,7 +111,9 @@ class ValueFixer:
                     continue
                 edit = None
                 try:
-                    if names := misspelt_broker(finding, state.opened) or misspelt_key(finding):
+                    if repair := column_repair(finding, state.opened):
+                        edit = column_edit(finding, repair, self._trials.text(finding.file, unit))
+                    elif names := misspelt_broker(finding, state.opened) or misspelt_key(finding):
                         edit = _renaming(finding, self._trials.text(finding.file, unit), *names, is_independent=True)
                         edit = edit._replace(restores_entry=True)
                     elif unit in addresses:

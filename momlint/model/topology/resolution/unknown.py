@@ -54,7 +54,9 @@ class UnknownNames:
     def report(self, *, rows_without_colours: bool) -> None:
         """Report all unknown names, except those that an unreadable section may declare."""
         if "brokers" not in self._context.lost:
-            for number, (name, places) in enumerate(self._limited("MOM104", "broker", self._brokers.unknown)):
+            explained = self._context.origins.explained
+            unknown = {name: places for name, places in self._brokers.unknown.items() if name not in explained}
+            for number, (name, places) in enumerate(self._limited("MOM104", "broker", unknown)):
                 self._report_broker(name, places, with_hint=number < _MAX_HINTS)
             self._report_clients()
         if not {"brokers", "links"} & self._context.lost:

@@ -12,10 +12,12 @@
 their names may be in several files:
 
 1. `row_tables` opens each table, `row_columns` finds its columns, and `row_values` checks the cells.
+   `row_doubts` warns of the rows that are not data.
 2. `broker_ranges` declares the brokers.
 3. `selecting` expands the selectors. `variables`, `row_selectors` and `exceptions` report one that may not mean what
    its author thinks, and `link_overrides` applies the exceptions to a pattern's links. `products` adds the keys that
-``routing.product`` supplies.
+   ``routing.product`` supplies. `row_references` reports a column that names no brokers, and `row_misses` the cells
+   that a selector misses.
 4. `neighbours` and `topics` convert the lists of the brokers.
 
 Start with `origins`. The parsed files never change, and `Origins` maps each place in the long form back to them.

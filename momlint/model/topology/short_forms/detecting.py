@@ -31,7 +31,7 @@ def has_selectors(model: TopologyFile) -> bool:
                 return True
     if any(link.for_each for link in model.links or ()):
         return True
-    return any(map(has_selector_syntax, _references(model)))
+    return any(map(has_selector_syntax, references(model)))
 
 
 def entries_with_tables(checked: ValidatedDocument) -> Iterator[tuple[Path, Any]]:
@@ -51,7 +51,7 @@ def entries_with_tables(checked: ValidatedDocument) -> Iterator[tuple[Path, Any]
             yield ("topics", name), topic
 
 
-def _references(model: TopologyFile) -> Iterator[str]:
+def references(model: TopologyFile) -> Iterator[str]:
     """Yield the names and selectors outside ``topics``."""
     for link in model.links or ():
         yield from link.between or (link.source, link.target)

@@ -105,6 +105,8 @@ class Expansion:
         self._reported: set[tuple[Place, str]] = set()
         self._reported_cells: set[object] = set()
         self._row: Row | None = None
+        #: Each selector that matches nothing, with the values of its variables and its finding.
+        self.unmatched: list[tuple[str, Bindings, Draft]] = []
 
     @contextmanager
     def in_row(self, row: Row | None) -> Iterator[None]:
@@ -165,7 +167,8 @@ class Expansion:
 
     def report_unmatched(self, selector: str, bindings: Bindings, place: Place) -> None:
         """Report a selector that matches nothing, for the first values with which that happens."""
-        if self.may_lack_brokers or (place, "MOM104") in self._reported:
+        text = substitute(selector, bindings)
+        if self.may_lack_brokers or (place, "MOM104") in self._reported or text in self.origins.explained:
             return
         used = [name for name in dict.fromkeys(VARIABLE.findall(selector)) if name in bindings]
         if used:
@@ -173,7 +176,15 @@ class Expansion:
             message = phrase("unmatched-for-values", pattern=selector, values=values)
         else:
             message = phrase("unmatched-broker-pattern", pattern=selector)
+        earlier = len(self.checked.drafts)
         self.report("MOM104", place, message, self.brokers.advice_for(selector, bindings))
+        self.unmatched += [(selector, bindings, draft) for draft in self.checked.drafts[earlier:]]
+
+    def withdraw_explained(self) -> None:
+        """Remove the finding of each selector without a match, if a finding about a column has explained it since."""
+        for selector, bindings, draft in self.unmatched:
+            if substitute(selector, bindings) in self.origins.explained:
+                self.checked.drafts.remove(draft)
 
     def report(self, code: str, place: Place, message: str, help_: str, *, warned: bool = False) -> None:
         """Report a mistake once, however many matches of the entry have it."""

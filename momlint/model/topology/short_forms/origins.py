@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import NamedTuple, TypeAlias
 
 from momlint.findings import Place, Span
-from momlint.model.topology.rows import Row
+from momlint.model.topology.rows import ColumnRepair, Row
 
 _Key: TypeAlias = tuple[int, tuple[str | int, ...]]
 
@@ -36,6 +36,10 @@ class Origins:
         self._written: dict[_Key, Place] = {}
         self._matches: dict[_Key, Match] = {}
         self.broker_rows = BrokerRows({}, {})
+        #: The names and selectors that match no broker because of a column that has a finding.
+        self.explained: set[str] = set()
+        #: The certain repair for a finding about a column, by the finding's file and span.
+        self.repairs: dict[tuple[str, Span], ColumnRepair] = {}
 
     def add(self, place: Place, written: Place) -> None:
         """Record that `place`, and everything below it, is written at `written`."""

@@ -9,12 +9,13 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from momlint.base.phrasing import listed, phrase
-from momlint.base.spelling import nearest
+from momlint.base.spelling import is_near, nearest
 from momlint.findings import Draft, RelatedDraft
 from momlint.model.topology.rows import RowEntry, Use
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
+from momlint.source.csv_table import CsvTable
 from momlint.source.csv_text import column_key
-from momlint.source.tables import CsvTable, Table
+from momlint.source.tables import Table
 
 #: The keys whose selectors can bind a variable.
 _BINDING_KEYS = frozenset({"between", "from", "to", "publishers", "subscribers", "never", "never_others"})
@@ -62,6 +63,11 @@ class ColumnFinder:
     def _report_missing(self, entry: WrittenEntry, table: Table, use: Use) -> None:
         names = [column_key(name) if isinstance(table, CsvTable) else name for name in table.headings if name]
         help_ = f"the columns are {listed(names, _MAX_LISTED_COLUMNS)}" if names else "start the file with a header"
+        is_header_unknown = isinstance(table, CsvTable) and not table.has_header
+        if names and is_header_unknown:
+            # The first line may be a row, so its cells stay private unless they are almost the variable.
+            names = [name for name in names if is_near(use.variable, name, 1)]
+            help_ = f"add a header with the column `{use.variable}`"
         if near := nearest(use.variable, names):
             help_ = f"did you mean `{{{near}}}`?"
         elif isinstance(table, CsvTable) and not any(table.columns_named(other.variable) for other in entry.uses):

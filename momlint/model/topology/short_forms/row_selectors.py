@@ -29,6 +29,8 @@ def usable_rows(expansion: Expansion, rows: Sequence[Row], sides: Sequence[Side]
                     by_text.setdefault(substitute(selector, row.values), row)
             distinct = list(by_text.values())
             has_match = any(expansion.brokers.select(selector, row.values) for row in distinct)
+            # If the cells are at fault, the selector is right.
+            has_match = has_match or not expansion.origins.explained.isdisjoint(by_text)
             if len(distinct) > 1 and expansion.knows_all_names and not has_match:
                 expansion.report_unmatched(selector, distinct[0].values, side.place)
                 return None

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from momlint.base.access import Access, Refused
 from momlint.base.name_patterns import VARIABLE
-from momlint.base.phrasing import fields_of, phrase
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, Problem
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.rows import Use
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, range_mistakes
+from momlint.model.topology.short_forms.row_doubts import remove_error_values, skipped_rows
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
-from momlint.source.decoding import Text, decode
-from momlint.source.tables import CsvTable, MappingTable, Table
+from momlint.source.csv_table import CsvTable, WantedColumns
+from momlint.source.decoding import Text, decode, replaced_character
+from momlint.source.tables import MappingTable, Table
 
 #: The most rows in one CSV file.
 MAX_ROWS = 100_000
@@ -25,6 +27,7 @@ MAX_ROWS = 100_000
 _MAX_KEYS = 200
 #: The keys of an entry in which a row replaces no variable.
 _WITHOUT_VARIABLES = ("for_each", "except", "message")
+_SAVE_AS_CSV = "save the sheet as CSV in UTF-8"
 _RELATIVE = "name a CSV file, relative to this file"
 
 
@@ -53,7 +56,7 @@ class TableFiles:
     def open(self, documents: Sequence[ValidatedDocument]) -> list[tuple[WrittenEntry, Table | None]]:
         """Return each entry with its table, or with None after a mistake. Entries share a file or an anchor."""
         entries: list[tuple[WrittenEntry, str | int]] = []
-        variables: dict[str | int, set[str]] = {}
+        users: dict[str | int, list[WrittenEntry]] = {}
         for number, checked in enumerate(documents):
             source, tree = self._documents[number]
             for path, model in entries_with_tables(checked):
@@ -62,11 +65,10 @@ class TableFiles:
                 if isinstance(model.for_each, str):
                     key = self._identity(join(directory(source.file), model.for_each))
                 entries.append((entry, key))
-                variables.setdefault(key, set()).update(use.variable for use in entry.uses)
+                users.setdefault(key, []).append(entry)
         tables: dict[str | int, Table | None] = {}
-        for entry, key in entries:
-            if key not in tables:
-                tables[key] = self._from_file(entry, variables[key]) if isinstance(key, str) else self._inline(entry)
+        for key, sharing in users.items():
+            tables[key] = self._from_file(sharing) if isinstance(key, str) else self._inline(sharing[0])
         return [(entry, tables[key]) for entry, key in entries]
 
     def _identity(self, file: str) -> str:
@@ -95,23 +97,32 @@ class TableFiles:
         entry.checked.drafts += mistakes
         return MappingTable(source.file, mappings, nodes) if all(draft.warned for draft in mistakes) else None
 
-    def _from_file(self, entry: WrittenEntry, variables: Collection[str]) -> Table | None:
+    def _from_file(self, entries: Sequence[WrittenEntry]) -> Table | None:
+        """Read the file that some entries share. The first of them gets the findings."""
+        entry = entries[0]
         file = join(directory(self._documents[entry.place.document][0].file), entry.model.for_each)
         data = self._read(file, entry)
         if data is None:
             return None
-        text, problems, _ = decode(data)
-        table = CsvTable(file, text, variables, MAX_ROWS + 1)
-        if len(table.rows) > MAX_ROWS:
+        text, problems, is_text = decode(data)
+        table = CsvTable(file, text, _wanted_columns(entries), MAX_ROWS)
+        if table.is_too_large:
             self._add_source(file, Text(""))
             entry.checked.is_too_large = True
             _refuse(entry, phrase("too-many-table-rows", file=entry.model.for_each, limit=MAX_ROWS), "split the estate")
             return None
         self._add_source(file, text)
-        table.mark_credentials()
-        if problem := _syntax_error(table, text, problems):
+        table.mark_hidden()
+        problem = _encoding_error(table, text, data) if problems else None
+        if not is_text:
+            problem = replace(problems[0], help=_SAVE_AS_CSV)
+        if problem := problem or _syntax_error(table, text):
             self.problems.append(replace(problem, file=file))
             return None
+        if table.used.all:
+            entry.checked.drafts += skipped_rows(table, entry.place)
+            uses = [(user.place, use) for user in entries for use in user.uses]
+            entry.checked.drafts += remove_error_values(table, uses)
         if not table.rows:
             _refuse(entry, phrase("table-without-rows", file=entry.model.for_each), "write a header, and rows below it")
             return None
@@ -139,12 +150,27 @@ class TableFiles:
         self.sources.append(Source(file, text, documents=[], problems=[], suppressions=[], unreadable=0))
 
 
-def _syntax_error(table: CsvTable, text: Text, of_decoding: Sequence[Problem]) -> Problem | None:
-    """Return the first reason for which a file is not a table."""
-    if of_decoding:
-        if character := fields_of(of_decoding[0].message).get("name"):
-            return replace(of_decoding[0], message=phrase("character-in-table", name=character), help="remove it")
-        return replace(of_decoding[0], help="save the sheet as CSV in UTF-8")
+def _wanted_columns(entries: Sequence[WrittenEntry]) -> WantedColumns:
+    wanted = WantedColumns(set(), set(), set())
+    for entry in entries:
+        wanted.all.update(use.variable for use in entry.uses)
+        wanted.numbers.update(typed.name for typed in entry.checked.typed_variables.get(entry.place.path, ()))
+        wanted.filters.update(use.variable for use in entry.uses if use.is_in_topic(entry.place))
+    return wanted
+
+
+def _encoding_error(table: CsvTable, text: Text, data: bytes) -> Problem | None:
+    """Return the first invalid byte or forbidden character that matters. An unused cell may have any."""
+    offset = table.first_undecoded()
+    if offset is None:
+        return None
+    span = text.span(offset, offset + 1)
+    if character := replaced_character(data, offset):
+        return Problem("MOM101", span, phrase("character-in-table", name=character), "remove it")
+    return Problem("MOM101", span, phrase("undecoded-table"), _SAVE_AS_CSV)
+
+
+def _syntax_error(table: CsvTable, text: Text) -> Problem | None:
     if table.error is None:
         return None
     start = text.starts[table.error.line - 1]

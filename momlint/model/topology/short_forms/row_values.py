@@ -21,7 +21,16 @@ from pydantic import ValidationError
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import is_near
 from momlint.findings import Draft, RelatedDraft
-from momlint.model.topology.rows import USED_BY_ENTRY, Row, RowEntry, Use
+from momlint.model.topology.rows import (
+    ERROR_VALUE_HELP,
+    LABEL_KEYS,
+    MAX_ALIKE,
+    USED_BY_ENTRY,
+    Row,
+    RowEntry,
+    Use,
+    for_all_places,
+)
 from momlint.model.topology.sections.selector_text import items_of
 from momlint.model.topology.short_forms.expansion import MAX_ENTRIES, MAX_NAMED_ENTRIES, has_empty_value
 from momlint.model.topology.short_forms.ranges import count_of, values_of
@@ -29,17 +38,14 @@ from momlint.model.topology.short_forms.row_columns import ColumnFinder
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
 from momlint.model.topology.validation.slots import slot
 from momlint.model.topology.validation.validate import changed
+from momlint.source.doubtful_rows import is_error_value
 from momlint.source.tables import Cell, MappingTable, Table
 
 #: The most brokers that the ``for_each`` entries of one topology may declare.
 MAX_BROKERS = 100_000
 _LIMITS = {"brokers": MAX_BROKERS, "links": MAX_ENTRIES, "topics": MAX_NAMED_ENTRIES}
-#: An empty cell omits one of these keys, or its item of ``tags``.
-_LABELS = frozenset({"site", "address", "tags", "id"})
 #: An empty cell in one of these keys skips a link.
 _ENDS = frozenset({"between", "from", "to", "neighbours"})
-#: A mistake in more cells of one column becomes one finding.
-_MAX_ALIKE = 3
 _MAX_SHOWN_CHARACTERS = 40
 
 
@@ -145,7 +151,7 @@ class _RowReader:
         required = [use for use in empty if "except" in use.path]
         if not required and self._lacks_end(values):
             return None
-        required += [use for use in empty if not use.path or use.path[0] not in _LABELS | _ENDS]
+        required += [use for use in empty if not use.path or use.path[0] not in LABEL_KEYS | _ENDS]
         if required:
             use = required[0]
             needer = f"`{use.path[0] if use.path else self._entry.place.path[-1]}`"
@@ -154,7 +160,7 @@ class _RowReader:
         model = self._model(values)
         if isinstance(model, _Mistake):
             return model
-        return _without_labels(model, _LABELS.intersection(use.path[0] for use in empty), values)
+        return _without_labels(model, LABEL_KEYS.intersection(use.path[0] for use in empty), values)
 
     def _lacks_end(self, values: Mapping[str, str]) -> bool:
         if self._entry.place.section != "links":
@@ -177,8 +183,18 @@ class _RowReader:
         assert isinstance(self._entry.table, MappingTable)
         return Counter(chain.from_iterable(self._entry.table.mappings))
 
+    @cached_property
+    def _error_values(self) -> set[str]:
+        """The values such as ``#REF!`` in the entry's cells."""
+        if isinstance(self._entry.table, MappingTable):
+            return set()
+        return set(filter(is_error_value, map(str, set(chain.from_iterable(self._distinct)))))
+
     def _model(self, values: Mapping[str, str]) -> Any:
         """Return the entry with the numbers, booleans and keywords of a row, or a `_Mistake`."""
+        if not self._error_values.isdisjoint(values.values()):
+            use = next(use for use in self._entry.uses if values.get(use.variable) in self._error_values)
+            return _Mistake(use, phrase("error-value", name=use.variable, cell=values[use.variable]), ERROR_VALUE_HELP)
         cells = tuple(values[typed.name] for typed in self._typed)
         if cells not in self._models:
             self._models[cells] = self._validated(cells)
@@ -216,10 +232,9 @@ class _RowReader:
         """Report the mistakes of one use, each with the number of its row."""
         _lose(self._written)
         table = self._entry.table
-        if len(alike) > _MAX_ALIKE:
+        if len(alike) > MAX_ALIKE or len(alike) == len(self._distinct):
             number, first = alike[0]
-            message = phrase("same-error", message=first.message, count=len(alike) - 1)
-            alike = [(number, first._replace(message=message))]
+            alike = [(number, first._replace(message=for_all_places(first.message, len(alike))))]
         for number, (use, message, help_) in alike:
             place = self._written.place_of(*use.path)
             cell = place._replace(setting=(table.file, table.span(number, self._entry.columns[use.variable])))

@@ -16,6 +16,8 @@ from momlint.model.topology.short_forms.link_overrides import apply_overrides
 from momlint.model.topology.short_forms.link_selectors import expand_links
 from momlint.model.topology.short_forms.list_selectors import expand_failure_lists, expand_neighbours
 from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.short_forms.row_misses import report_missed_rows
+from momlint.model.topology.short_forms.row_references import WrongColumns
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.source import Document
 
@@ -50,13 +52,8 @@ def expand_selectors(
     other_names = {link.id for model in models for link in model.links or ()}
     other_names.update(name for model in models for name in model.groups or ())
     takeover_patterns: dict[str, str] = {}
-    expanded = []
-    expansions = []
-    for number, (checked, tree) in enumerate(zip(documents, trees, strict=True)):
-        if checked.model is None:
-            expanded.append(checked)
-            continue
-        expansion = Expansion(
+    expansions = {
+        number: Expansion(
             checked,
             number,
             origins,
@@ -64,15 +61,25 @@ def expand_selectors(
             knows_all_names=not (deployed or has_config),
             may_lack_brokers=may_lack_brokers,
         )
-        expand_links(expansion, first_free_link(checked, tree))
+        for number, checked in enumerate(documents)
+        if checked.model is not None
+    }
+    origins.explained.clear()
+    columns = WrongColumns([*expansions.values()])
+    columns.report_in_rows()
+    for number, expansion in expansions.items():
+        expand_links(expansion, first_free_link(documents[number], trees[number]))
         expand_neighbours(expansion)
         FleetExpander(expansion, scopes).expand()
         expand_failure_lists(expansion, other_names)
         expand_takeover(expansion, exact_keys, takeover_patterns)
         expand_among(expansion)
         expand_unprotected(expansion)
-        report_idle_exceptions(expansion, checked, scopes)
-        expanded.append(expansion.checked)
-        expansions.append(expansion)
-    apply_overrides(expansions)
-    return expanded
+    if any(checked.has_rows for checked in documents):
+        columns.report_in_bindings()
+        report_missed_rows([*expansions.values()], documents, declared, scopes, columns.cells)
+    for number, expansion in expansions.items():
+        expansion.withdraw_explained()
+        report_idle_exceptions(expansion, documents[number], scopes)
+    apply_overrides([*expansions.values()])
+    return [expansions[number].checked if number in expansions else checked for number, checked in enumerate(documents)]

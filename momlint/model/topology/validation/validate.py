@@ -123,6 +123,11 @@ class ValidatedDocument:
     typed_variables: dict[Path, list[TypedVariable]] = field(default_factory=dict)
     rows: dict[Path, list[Row]] = field(default_factory=dict)
 
+    @property
+    def has_rows(self) -> bool:
+        """Return whether an entry has rows from a CSV file or a list."""
+        return any(rows and rows[0].entry.has_rows for rows in self.rows.values())
+
     def is_whole(self, path: Path) -> bool:
         """Return whether the list at `path` has lost no item."""
         return path not in self.kept or path in self.expanded

@@ -1,0 +1,68 @@
+"""MOM113: warns of the rows of a CSV file that are not data, and of the error values of a spreadsheet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place, Span
+from momlint.model.topology.rows import ERROR_VALUE_HELP, LABEL_KEYS, MAX_ALIKE, Use, for_all_places
+from momlint.source.csv_table import CsvTable
+from momlint.source.doubtful_rows import Doubt, is_error_value
+
+_HELP = {
+    Doubt.COMMENTED: "CSV has no comments; remove the row, or remove the mark if the row applies",
+    Doubt.TOTALS: "remove the row, or export only the rows above it",
+    Doubt.SWALLOWS_ROWS: 'write each value in place of a ditto mark; a literal `"` is `""` inside a quoted cell',
+}
+
+
+def skipped_rows(table: CsvTable, entry: Place) -> Iterator[Draft]:
+    """Yield a warning for each row that the table has skipped. `entry` is the first entry that uses it."""
+    for doubt, help_ in _HELP.items():
+        rows = [row for row in table.skipped if row.doubt is doubt]
+        message = _message(doubt)
+        if len(rows) > MAX_ALIKE:
+            message, rows = for_all_places(message, len(rows)), rows[:1]
+        for row in rows:
+            yield _warning(entry, table, table.span_at(row.line, row.column), message, help_)
+
+
+def _message(doubt: Doubt) -> str:
+    if doubt is Doubt.COMMENTED:
+        return phrase("commented-row")
+    return phrase("row-of-totals") if doubt is Doubt.TOTALS else phrase("cell-swallows-rows")
+
+
+def remove_error_values(table: CsvTable, uses: Sequence[tuple[Place, Use]]) -> list[Draft]:
+    """Drop each row with an error value in a broker's name, and empty such a label. Return one warning per column.
+
+    `uses` has the entry of each use. Other entries cannot do without the value, so `row_values` reports an error.
+    """
+    uses_by_column: dict[int, list[tuple[Place, Use]]] = {}
+    for entry, use in uses:
+        for column in table.columns_named(use.variable):
+            uses_by_column.setdefault(column, []).append((entry, use))
+    drafts = []
+    for column, own_uses in uses_by_column.items():
+        names_broker = any(entry.section == "brokers" and not use.path for entry, use in own_uses)
+        is_label = all(use.path and use.path[0] in LABEL_KEYS for _, use in own_uses)
+        if not (names_broker or is_label):
+            continue
+        numbers = [number for number, row in enumerate(table.rows) if is_error_value(row[column])]
+        if not numbers:
+            continue
+        entry, use = own_uses[0]
+        message = phrase("error-value", name=use.variable, cell=table.rows[numbers[0]][column])
+        span = table.span(numbers[0], column)
+        drafts.append(_warning(entry, table, span, for_all_places(message, len(numbers)), ERROR_VALUE_HELP))
+        if names_broker:
+            table.drop(set(numbers))
+            continue
+        for number in numbers:
+            table.rows[number][column] = ""
+    return drafts
+
+
+def _warning(entry: Place, table: CsvTable, span: Span, message: str, help_: str) -> Draft:
+    return Draft("MOM113", entry._replace(setting=(table.file, span)), message, help_)

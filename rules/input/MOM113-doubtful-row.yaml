@@ -1,0 +1,46 @@
+code: MOM113
+id: doubtful-row
+title: A row may not mean what momlint reads
+severity: warning
+since: "0.7.0"
+verdict:
+  fault: doubtful row
+  doubts: all
+why: >-
+  A selector such as `{site: eu}` misses a row with `EU`, so the requirement would be proved without that broker. The
+  same holds for a cell with stray spaces, invisible characters or a list. In a CSV file, this rule also reports a row
+  that is commented out or holds totals, an error value such as `#REF!`, and a quoted cell that swallows other rows.
+remedy: >-
+  Correct the cell, or remove the row. If `eu` and `EU` are two sites, name both in selectors, for example as
+  `{site: eu, except: [{site: EU}]}`.
+mend: >-
+  Removes invisible characters, and corrects a whole column that has capital letters or has lost its leading zeros.
+  It leaves a single `EU` among `eu`, which may be another site, and never removes a row.
+bad: |
+  momlint: 1
+  brokers:
+    hq:
+    "shop-{id}":
+      site: "{region}"
+      for_each:
+        - {id: 1, region: eu}
+        - {id: 2, region: EU}
+  links:
+    - [hq, "shop-*"]
+    - [shop-1, shop-2]
+  topics:
+    prices: {publishers: [hq], subscribers: [{site: eu}]}
+good: |
+  momlint: 1
+  brokers:
+    hq:
+    "shop-{id}":
+      site: "{region}"
+      for_each:
+        - {id: 1, region: eu}
+        - {id: 2, region: eu}
+  links:
+    - [hq, "shop-*"]
+    - [shop-1, shop-2]
+  topics:
+    prices: {publishers: [hq], subscribers: [{site: eu}]}
