@@ -7,7 +7,7 @@ apply to it. Otherwise it holds.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence, Set
 from itertools import islice
 from typing import Final
 
@@ -43,6 +43,21 @@ class Ledger:
         self.clients: dict[str, tuple[RequiredClient, ...]] = {}
         self._undecided: dict[str | None, str] = {}
         self._unchecked: dict[str | None, str] = {}
+        self._parts: Mapping[str, Sequence[str]] = {}
+        self._routes: Mapping[str, int] = {}
+        self._heard: Set[str] = frozenset()
+
+    def share(self, parts: Mapping[str, Sequence[str]], routes: Mapping[str, int], heard: Set[str]) -> None:
+        """Record what the entries share with each other and with the lists of a bridged topology.
+
+        The results under the keys in `parts` count for an entry, and `routes` replaces its own number of routes. An
+        entry that is `heard` needs no route of its own.
+        """
+        self._parts, self._routes, self._heard = parts, routes, heard
+
+    def routes_of(self, topic: Topic) -> int:
+        """Return the number of routes that an entry requires."""
+        return self._routes.get(topic.name, topic.routes)
 
     def violate(self, code: str, keys: Iterable[str]) -> None:
         """Record that some entries violate a rule."""
@@ -84,7 +99,9 @@ class Ledger:
         unchecked = _unreadable(topology) or self._unchecked.get(None, "")
         records = []
         for topic in topology.topics:
-            key, routes, forbidden = topic.name, topic.routes, topic.forbidden_routes
+            key, routes, forbidden = topic.name, self.routes_of(topic), topic.forbidden_routes
+            keys = (key, *self._parts.get(key, ()))
+            vacuous = _vacuous(topic, routes + forbidden + (key in self._heard))
             file, span, _ = loaded.locate(topic.place.key)
             records.append(
                 CheckedRequirement(
@@ -94,14 +111,18 @@ class Ledger:
                     routes=routes,
                     forbidden=forbidden,
                     exempt=self.exempt.get(key, 0),
-                    violated=self.violated.get(key, _NO_CODES),
-                    undecided=self._undecided.get(key, undecided),
-                    unchecked=_vacuous(topic, routes + forbidden) or unchecked or self._unchecked.get(key, ""),
+                    violated=_NO_CODES.union(*(self.violated.get(part, ()) for part in keys)),
+                    undecided=_first_reason(self._undecided, keys) or undecided,
+                    unchecked=vacuous or unchecked or _first_reason(self._unchecked, keys),
                     clients=self.clients.get(key, ()),
                     stated_filter=topic.stated_filter,
                 )
             )
         return tuple(records)
+
+
+def _first_reason(reasons: Mapping[str | None, str], keys: Iterable[str]) -> str:
+    return next((reasons[key] for key in keys if key in reasons), "")
 
 
 def _record_reason(reasons: dict[str | None, str], reason: str, keys: Iterable[str] | None) -> None:

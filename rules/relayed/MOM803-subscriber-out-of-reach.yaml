@@ -8,11 +8,15 @@ verdict:
   refutes: [delivery]
   withdrawn_by: [more-routes, wider-filters]
   by_reason:
+    part-undelivered:  # The publisher may never use those topics.
+      refutes: []
+      doubts: [delivery]
     required-client-stopped:
       withdrawn_by: []
 why: >-
   Brokers report no error when a message misses a subscriber. This rule follows each required message from its
-  publisher, and reports where it stops.
+  publisher, and reports where it stops. The finding is a warning if a subscription misses only a part of a wider
+  publication, because its clients may never publish that part. Narrow the publication if they do not.
 remedy: >-
   Make the edit that the finding points to, such as a corrected word or direction. Otherwise widen a filter, raise a hop
   limit, add a link, or subscribe to the remapped topic.

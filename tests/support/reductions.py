@@ -16,7 +16,7 @@ THRESHOLDS = {
     f"{_BRIDGED}.failure_search.screening.MANY_ALIKE": 2,
     f"{_BRIDGED}.failure_search.suspects.FEW_FAILURES": 0,
     f"{_BRIDGED}.fault_tolerance.outages._WIDE": 0,
-    f"{_BRIDGED}.fault_tolerance.resilience.SHARE_FROM": 0,
+    f"{_BRIDGED}.fault_tolerance.single_failures.SHARE_FROM": 0,
     f"{_BRIDGED}.fault_tolerance.survival.PRUNE_FROM": 0,
     f"{_BRIDGED}.fault_tolerance.survival.SAMPLE_FROM": 0,
     f"{_BRIDGED}.fault_tolerance.survival.SAMPLE_SHARE": 1,

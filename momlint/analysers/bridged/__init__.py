@@ -5,6 +5,7 @@ lowest layer up:
 
 - `matching` compares topics with filters, and `model` describes the topology.
 - `search` follows messages, and `choices` handles the decisions that brokers make at run time.
+- `lowering` lists the requirements.
 - `solver` cross-checks the search, and `propagation` runs it for a whole topology.
 - `loops`, `deliveries`, `fault_tolerance`, `storage` and `specifications` produce the findings. `failure_search`
 selects the failures to check.
@@ -15,6 +16,7 @@ The modules share these terms:
 - An *arc* is one direction of a link, from its `tail` to its `head`.
 - A *topic class* is a set of topics that every filter treats alike. Its *origin* is the publishing broker.
 - A *place* or *spot* is a broker together with the name of a topic there.
-- A *requirement* is an entry of ``topics``, and a *route* is a pair of its publishers and subscribers.
+- A *requirement* is an entry of ``topics``, or is derived from the entries and the two lists. A *route* is a pair of
+  its publishers and subscribers.
 - A *colour* is a named failure scenario.
 """

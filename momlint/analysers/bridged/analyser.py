@@ -3,8 +3,8 @@
 `BridgedAnalyser` implements `momlint.analysers.interface`. `_BridgedAnalysis.drafts` lists the checks. Each one runs
 under its own time limit, and records in the ledger which requirements it finds violated or leaves undecided.
 
-A requirement is an entry of ``topics``. A plain entry specifies only publishers and subscribers, so it is checked like
-a subscription. A colour is a named failure scenario.
+`lowering` lists the requirements, whether entries of ``topics`` or the two lists state them. A colour is a named
+failure scenario.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 from momlint.analysers.bridged.asking import DISAGREEMENT, CheckRunner
 from momlint.analysers.bridged.claims import forbidden_claims, survival_claims
 from momlint.analysers.bridged.credits import credits_of
-from momlint.analysers.bridged.requirement_keys import plain_keys, skipped_keys
+from momlint.analysers.bridged.requirement_keys import skipped_keys
 from momlint.analysers.bridged.unanswered import unanswered
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
@@ -84,7 +84,7 @@ class _BridgedAnalysis:
         self.ask = self._questions.ask
         self.undecided, self.disagreements = self._questions.undecided, self._questions.disagreements
         self.outcomes: Outcomes | None = None
-        #: The result for the requirements in normal operation, unless the topology has only plain entries.
+        #: The result for the requirements in normal operation, unless a limit has ended their check.
         self.verdict: DeliveryVerdict | None = None
         self.required_routes = 0
         self._slowest_ms = 0.0
@@ -147,11 +147,10 @@ class _BridgedAnalysis:
 
             check = partial(failed_targets, self.topology)
             yield from self.selected(self._questions.findings(phrase("standby-check"), check, ()))
-        if self.topology.unprotected:
-            from momlint.analysers.bridged.fault_tolerance.core_cuts import core_cuts
+        if self.topology.unprotected and self.verdict is not None:
             from momlint.analysers.bridged.fault_tolerance.unprotected import idle_entries
 
-            yield from self.selected([*idle_entries(outcomes.relay), *core_cuts(outcomes.relay)])
+            yield from self.selected([*idle_entries(outcomes.relay, outcomes.listed.required)])
         yield from self.selected(self._stores(outcomes))
         yield from self.selected(self._mistyped(outcomes))
         if self.topology.specs:
@@ -190,20 +189,18 @@ class _BridgedAnalysis:
 
     def _delivery_checks(self, outcomes: Outcomes) -> list[_Part]:
         """Return the checks of subscriptions and requirements that apply to the topology."""
-        parts: list[_Part] = []
-        plain, has_tolerance = plain_keys(outcomes.relay), self.topology.tolerate is not None
+        parts: list[_Part] = [(phrase("requirement-check"), lambda: self._requirements(outcomes), None)]
         if outcomes.finished:
-            parts.append((phrase("delivery-check"), lambda: self._delivery(outcomes), plain))
-            if self.request.selects("MOM501") or has_tolerance:
-                keys = plain if has_tolerance else ()
-                parts.append((phrase("single-failure-check"), lambda: self._cuts(outcomes, plain), keys))
-        else:
-            self.ledger.leave_undecided(_UNFINISHED, None if self._has_scenarios else plain)
-        if self.topology.has_requirements:
-            parts.append((phrase("requirement-check"), lambda: self._requirements(outcomes), None))
+            subscribing = [topic.name for topic in self.topology.topics if not topic.publishers]
+            parts.append((phrase("delivery-check"), lambda: self._unused_ends(outcomes), subscribing))
+            if self.request.selects("MOM501"):
+                parts.append((phrase("single-failure-check"), lambda: self._single_points(outcomes), ()))
+        elif self._has_scenarios:
+            self.ledger.leave_undecided(_UNFINISHED)
+        if self.topology.topics:
             parts.append((phrase("key-check"), lambda: self._impossible_keys(outcomes.relay), None))
         if timed := [topic.name for topic in self.topology.topics if topic.has_latency_budget]:
-            parts.append((phrase("requirement-check"), lambda: self._latencies(outcomes.relay), timed))
+            parts.append((phrase("requirement-check"), lambda: self._latencies(outcomes), timed))
         if self.topology.topics and outcomes.relay.has_demand_links:
             parts.append((phrase("lone-subscriber-check"), lambda: self._lone_subscribers(outcomes), None))
         if self._with_clients:
@@ -291,52 +288,38 @@ class _BridgedAnalysis:
         self.ledger.leave_unchecked("its filter uses the wildcards of another protocol", keys)
         return drafts
 
-    def _delivery(self, outcomes: Outcomes) -> list[Draft]:
-        """Return the findings about subscriptions, publications and the plain entries of ``topics``."""
-        from momlint.analysers.bridged.deliveries import reach, unheard
-        from momlint.analysers.bridged.deliveries.picked_results import missing_in_some_way
-        from momlint.analysers.bridged.fault_tolerance.survival import entry_keys
+    def _unused_ends(self, outcomes: Outcomes) -> list[Draft]:
+        """Return the findings about the subscriptions that receive nothing, or a part, and the unheard publications."""
+        from momlint.analysers.bridged.deliveries.list_findings import list_findings
 
-        missing = missing_in_some_way(outcomes)
-        self.ledger.violate("MOM803", entry_keys(message.need for message in missing))
-        self._delivery_drafts = [*reach.report(outcomes, missing), *unheard.unreceived_publications(outcomes, missing)]
-        if not self.topology.has_requirements:
-            self.required_routes = sum(topic.routes for topic in self.topology.topics)
-        return self._delivery_drafts
+        drafts, idle_keys = list_findings(outcomes, self.verdict, self._delivery_drafts)
+        self.ledger.violate("MOM803", idle_keys)
+        self._delivery_drafts = [*self._delivery_drafts, *drafts]
+        return drafts
 
-    def _cuts(self, outcomes: Outcomes, plain: set[str]) -> Iterator[Draft]:
-        """Yield MOM501 and MOM502 for the subscriptions and the `plain` entries of ``topics``."""
-        from momlint.analysers.bridged.fault_tolerance import resilience
-        from momlint.analysers.bridged.fault_tolerance.failures import record_tolerated
-        from momlint.analysers.bridged.fault_tolerance.survival import Survival
+    def _single_points(self, outcomes: Outcomes) -> Iterable[Draft]:
+        from momlint.analysers.bridged.fault_tolerance.resilience import single_points
 
-        is_broken = False
-        for draft in resilience.cuts(outcomes, self.request.spread):
-            if draft.code == "MOM502" and draft.affected:
-                is_broken = True
-                self.ledger.violate("MOM502", plain.intersection(draft.affected.topics))
-            yield draft
-        tolerance = self.topology.tolerate
-        # The search for combinations stops at the first loss. With requirements, `Failures` decides the entries.
-        is_partial = is_broken and tolerance and any(case.size > 1 for case in tolerance.cases)
-        surviving = [key for key in plain if not self.ledger.violates(key, "MOM502")]
-        if is_partial and surviving and not self.topology.has_requirements:
-            survival = Survival(outcomes, outcomes.pruner, self._normally(outcomes), (), self.ledger)
-            record_tolerated(outcomes, survival, is_known=lambda scenario: scenario.size == 1)
+        return () if self.verdict is None else single_points(outcomes, self.verdict)
 
     def _normally(self, outcomes: Outcomes, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
         """Return the verdict on the requirements in normal operation. See `Survival.normally` for `into`."""
         from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
         from momlint.analysers.bridged.fault_tolerance.survival import Survival
 
+        listed, why = outcomes.listed, phrase("search-too-large")
+        self.ledger.share(listed.parts, listed.routes, listed.heard)
+        if listed.is_partial:
+            self.undecided.append((phrase("delivery-check"), why))
+            self.ledger.leave_undecided(why)
         survival = Survival(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.relay), (), self.ledger)
-        verdict, why = survival.normally(into), phrase("search-too-large")
+        verdict = survival.normally(into)
         self.undecided += ((phrase("requirement-key-check", key=key), why) for key in survival.undecided)
         self.ledger.leave_undecided(why, survival.undecided)
         return verdict
 
     def _requirements(self, outcomes: Outcomes) -> list[Draft]:
-        """Return the findings about the requirements in normal operation, without those that `_delivery` found."""
+        """Return the findings about the requirements in normal operation."""
         from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
         from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
 
@@ -344,21 +327,18 @@ class _BridgedAnalysis:
         self.verdict = self.ask(phrase("requirement-check"), lambda: self._normally(outcomes, partial_verdict), None)
         if len(self.disagreements) > earlier_disagreements:
             return []
-        violations = with_timer_paused(lambda: [*requirement_drafts(self.verdict or partial_verdict)])
+        self._delivery_drafts = with_timer_paused(lambda: [*requirement_drafts(self.verdict or partial_verdict)])
         if self.verdict is not None:
-            self.required_routes = sum(topic.routes for topic in self.topology.topics)
+            self.required_routes = sum(map(self.ledger.routes_of, self.topology.topics))
         else:
-            for draft in violations:
+            for draft in self._delivery_drafts:
                 self.ledger.violate(draft.code, draft.affected.topics if draft.affected else ())
-        known = {(draft.code, draft.place) for draft in self._delivery_drafts}
-        drafts = [draft for draft in violations if (draft.code, draft.place) not in known]
-        self._delivery_drafts = [*self._delivery_drafts, *drafts]
-        return drafts
+        return self._delivery_drafts
 
-    def _latencies(self, relay: Relay) -> list[Draft]:
+    def _latencies(self, outcomes: Outcomes) -> list[Draft]:
         from momlint.analysers.bridged.deliveries.latency_summary import summarise_latencies
 
-        summary = summarise_latencies(relay)
+        summary = summarise_latencies(outcomes.relay, outcomes.listed.required)
         self._slowest_ms = summary.slowest_ms
         self.assumed |= summary.assumed
         return summary.drafts
@@ -391,14 +371,13 @@ class _BridgedAnalysis:
         from momlint.analysers.bridged.fault_tolerance.survival import Survival
         from momlint.analysers.bridged.model.scenarios import colours_of
 
-        if not all(need.required for need in outcomes.relay.wanted):
+        self._requirements(outcomes)
+        if not all(need.required for need in outcomes.relay.wanted) or outcomes.listed.expected:
             outcomes.find_faults()
             if not outcomes.finished:
                 self.ledger.leave_undecided(_UNFINISHED)
                 return []
-            self._delivery(outcomes)
-        if self.topology.has_requirements:
-            self._requirements(outcomes)
+            self._unused_ends(outcomes)
         self._other_syntax(outcomes.relay)
         drafts = [*self._delivery_drafts, *(self._clients(outcomes.relay) if self._with_clients else ())]
         if colours:
@@ -473,9 +452,10 @@ class _BridgedAnalysis:
 
         files = self.loaded.configuration
         configured = files.link_durability() if files else {}
-        self.durable_routes, drafts = check_durability(outcomes.relay, configured, outcomes.cross_check, self.ledger)
+        relay, durable = outcomes.relay, outcomes.listed.durable
+        self.durable_routes, drafts = check_durability(relay, durable, configured, outcomes.cross_check, self.ledger)
         self.gaps += (self.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
-        stranded, assumed = check_moved_backlogs(outcomes.relay, configured, outcomes.cross_check, self.ledger)
+        stranded, assumed = check_moved_backlogs(relay, durable, configured, outcomes.cross_check, self.ledger)
         self.assumed |= assumed
         return [*drafts, *stranded]
 
@@ -485,7 +465,8 @@ class _BridgedAnalysis:
 
         files = self.loaded.configuration
         configured = files.link_durability() if files else {}
-        drafts, assumed = check_restarts(outcomes.relay, configured, outcomes.cross_check, self.ledger)
+        relay, durable = outcomes.relay, outcomes.listed.durable
+        drafts, assumed = check_restarts(relay, durable, configured, outcomes.cross_check, self.ledger)
         self.assumed |= assumed
         self.gaps += (self.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
         return drafts

@@ -198,11 +198,10 @@ def other_syntax(relay: Relay) -> Iterator[Draft]:
         interest for interest in (*(topology.subscriptions or ()), *(topology.publications or ())) if not interest.local
     ]
     written += [(interest.filter, interest.syntax or topology.syntax, interest.place) for interest in interests]
-    if topology.has_requirements:
-        for topic in topology.topics:
-            written.append((topic.filter, topology.syntax, topic.place.key))
-            if topic.arrives_as:
-                written.append((topic.arrives_as, topology.syntax, topic.arrives_as_place))
+    for topic in topology.topics:
+        written.append((topic.filter, topology.syntax, topic.place.key))
+        if topic.arrives_as:
+            written.append((topic.arrives_as, topology.syntax, topic.arrives_as_place))
     if topology.specs:
         from momlint.analysers.bridged.specifications.paths import filters_in, valid_specs
 

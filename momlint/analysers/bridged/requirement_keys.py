@@ -1,21 +1,15 @@
-"""Selects entries of ``topics``: those that are checked as subscriptions, and those that a query may skip."""
+"""Selects the entries of ``topics`` that a query may skip."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.interface import Request
     from momlint.model.topology.load import LoadedTopology
 
 #: A topology with at most this many routes is checked in full, so a query quotes the same example as ``check``.
 SKIP_FROM = 100
-
-
-def plain_keys(relay: Relay) -> set[str]:
-    """Return the keys of the entries of ``topics`` whose subscribers are checked as subscriptions."""
-    return {need.name for need in relay.wanted if not need.required and need.place.section == "topics"}
 
 
 def skipped_keys(loaded: LoadedTopology, request: Request) -> frozenset[str]:

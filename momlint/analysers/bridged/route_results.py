@@ -7,7 +7,7 @@ route of a few scenarios. A set of publishers is an integer with one bit per bro
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, reduce
 from itertools import islice, product
@@ -17,8 +17,10 @@ from typing import Literal, NamedTuple, TypeAlias, TypeVar
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.fault_tolerance.exemptions import RequiredRoutes, ScenarioExemptions
+from momlint.analysers.bridged.lowering.listing import RequirementList
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.model.moves import Moves
 from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated, split_nodes
@@ -84,10 +86,11 @@ class _Violations(NamedTuple):
     stalled: Mapping[tuple[str, Hashable], int]
     late: Mapping[tuple[str, Hashable], int]
     slow: Mapping[tuple[str, Hashable], int]
+    cut_beyond: Mapping[tuple[str, Hashable], int]
 
 
 class RouteResults(StalledRouteSearch):
-    """The routes of one topology, or of its entries with some `keys`. All methods raise `TooLarge` or `ReplayError`.
+    """The routes of one topology, or of some of its `requirements`. All methods raise `TooLarge` or `ReplayError`.
 
     If the topology lacks its broken links, `declared` has them. They count for ``never``, because they can be repaired.
 
@@ -98,13 +101,13 @@ class RouteResults(StalledRouteSearch):
     def __init__(
         self,
         outcomes: Outcomes,
-        keys: Container[str] | None = None,
+        requirements: Sequence[Requirement] | None = None,
         declared: Topology | None = None,
         most_blocked: int | None = None,
     ) -> None:
+        if requirements is not None:
+            outcomes.listed = RequirementList([*requirements])
         super().__init__(outcomes)
-        if keys is not None:
-            self.requirements = [requirement for requirement in self.requirements if requirement.topic.name in keys]
         split = split_nodes(outcomes.relay)
         self.sets = [
             routes for requirement in self.requirements for routes in _sets_of(requirement, split, most_blocked)
@@ -120,7 +123,9 @@ class RouteResults(StalledRouteSearch):
         self._repaired: RouteResults | None = None
         has_broken_links = declared is not None and declared.links is not outcomes.relay.topology.links
         if declared is not None and has_broken_links and any(routes.is_forbidden for routes in self.sets):
-            self._repaired = RouteResults(Outcomes(relay_of(declared), outcomes.engine), keys, most_blocked=0)
+            self._repaired = RouteResults(
+                Outcomes(relay_of(declared), outcomes.engine), self.requirements, most_blocked=0
+            )
 
     def _count_unlisted(self, most_blocked: int) -> None:
         for requirement in self.requirements:
@@ -170,7 +175,8 @@ class RouteResults(StalledRouteSearch):
         if self.undecided:
             self.undecided.clear()
             raise TooLarge
-        violated = results.verdict.undelivered, stalled, results.verdict.too_far, results.verdict.too_slow
+        verdict = results.verdict
+        violated = verdict.undelivered, stalled, verdict.too_far, verdict.too_slow, verdict.cut_beyond
         violations = _Violations(*map(_by_receiver, violated))
         self._list_leaks(scenario, results.verdict)
         for routes in self.sets:
@@ -218,19 +224,20 @@ class RouteResults(StalledRouteSearch):
         if successor is None:
             yield "exempt", everyone
             return
-        if exemptions is not None and scenario.colour is None:
-            yield "exempt", exemptions.cut_off(everyone, routes.subscriber.broker)
-        elif exemptions is not None:
-            yield "exempt", exemptions.split(everyone, routes.subscriber)[0]
-        yield "exempt", bit_set(broker for broker, target in moved.items() if target is None)
-        if results.verdict.stops(key, routes.client) or results.verdict.stops(key, successor.client):
-            yield "refused", everyone
 
         def senders(violated: Mapping[tuple[str, Hashable], int]) -> int:
             ends = (successor, *successor.picks())
             publishers = reduce(or_, (violated.get((key, receiver_of(end)), 0) for end in ends))
             return _senders(routes, publishers, moved)
 
+        if exemptions is not None and scenario.colour is None:
+            yield "lost", senders(violations.cut_beyond)
+            yield "exempt", exemptions.cut_off(everyone, routes.subscriber.broker)
+        elif exemptions is not None:
+            yield "exempt", exemptions.split(everyone, routes.subscriber)[0]
+        yield "exempt", bit_set(broker for broker, target in moved.items() if target is None)
+        if results.verdict.stops(key, routes.client) or results.verdict.stops(key, successor.client):
+            yield "refused", everyone
         yield "lost", senders(violations.lost)
         yield "stalled", senders(violations.stalled)
         if key in results.stores:
@@ -365,8 +372,7 @@ def _senders(routes: RouteSet, publishers: int, moved: Mapping[int, int | None])
     """Return the brokers of some routes whose clients may publish at some `publishers` after they have moved."""
     if routes.client is not None and (client := routes.client.after(moved)) is not None:
         return routes.publishers if any(publishers >> pick.broker & 1 for pick in (client, *client.picks())) else 0
-    failed_over = (broker for broker, target in moved.items() if target is not None and publishers >> target & 1)
-    return (publishers & ~bit_set(moved)) | bit_set(failed_over)
+    return Moves(moved, {}).homes_of(publishers)
 
 
 def _divided(publishers: int, parts: Iterator[tuple[Result, int]]) -> dict[Result, int]:

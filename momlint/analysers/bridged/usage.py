@@ -74,8 +74,7 @@ class FilterUsage:
 
     def has_messages(self, broker: int) -> bool:
         """Return whether any message is published at a broker or reaches it."""
-        publishes = broker in self._relay.published_at and not self._relay.topology.brokers[broker].external
-        return publishes or bool(self._arrivals[broker])
+        return broker in self._relay.origins or bool(self._arrivals[broker])
 
     def matches_any(self, broker: int, pattern: Pattern | None) -> bool:
         """Return whether a filter matches a topic of any class at a broker, or may match a shared class."""

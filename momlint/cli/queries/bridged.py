@@ -48,6 +48,7 @@ from momlint.readers.inputs.overview import located_gaps, real_location
 from momlint.report.review import brokers_phrase, topics_phrase
 from momlint.tools.flow.causes import DeliveryCause, Explanation, explain
 from momlint.tools.flow.message import REASONS, BrokerDelivery, TracedHop, TracedMessage, TracedStop
+from momlint.tools.flow.prefixed import published_name
 from momlint.tools.flow.replay import serving_broker
 from momlint.tools.flow.spread import Travelling, travelling
 from momlint.tools.flow.topology import OpenedTopology
@@ -136,6 +137,7 @@ def _over_working_links(query: FlowQuery, compute: Callable[[FlowQuery], Bridged
     scenario = selected_scenario(query, relay_of(working))
     start, goal, _ = _ends(query, scenario)
     assert goal is not None
+    topic = _name_at(query, scenario, start, topic)
     scenario, _ = _picked(scenario, start, goal, topic)
     deliveries = TracedMessage(scenario.working, start, topic).deliveries()
     if start == goal or any(delivery.broker == scenario.normal.names[goal] for delivery in deliveries):
@@ -184,6 +186,11 @@ def _ends(query: FlowQuery, scenario: Scenario) -> tuple[int, int | None, list[s
     return ends.get("publishers", query.start), goal, [*dict.fromkeys(lines)]
 
 
+def _name_at(query: FlowQuery, scenario: Scenario, server: int, topic: str) -> str:
+    """Return the name of ``--topic`` at the broker that serves ``--from``. A client's topic is the complete name."""
+    return topic if query.sender else published_name(scenario.normal, topic, query.start, server)
+
+
 def _trace(query: FlowQuery) -> BridgedAnswer:
     """Follow the message on ``--topic``, or else all topics, and describe where the copies arrive."""
     scenario = selected_scenario(query, relay_of(query.topology))
@@ -200,6 +207,7 @@ def _trace(query: FlowQuery) -> BridgedAnswer:
         lines = _pattern_lines(patterns)
         data = {"patterns": [*map(_pattern, patterns)]}
     else:
+        topic = _name_at(query, scenario, start, topic)
         scenario, picked = _picked(scenario, start, goal, topic)
         message = TracedMessage(scenario.working, start, topic)
         deliveries, loops = message.deliveries(), message.loops
@@ -376,6 +384,7 @@ def _why(query: FlowQuery, topic: str) -> BridgedAnswer:
     """List the lines that deliver a message. If it does not arrive, list the edits or obstacles instead."""
     scenario = selected_scenario(query, relay_of(query.topology))
     start, goal, notes = _ends(query, scenario)
+    topic = _name_at(query, scenario, start, topic)
     scenario, picked = _picked(scenario, start, goal, topic)
     message = TracedMessage(scenario.working, start, topic)
     dest = query.arguments.dest if goal is None else scenario.normal.names[goal]

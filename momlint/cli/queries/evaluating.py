@@ -32,7 +32,8 @@ def reports_on(
     reports = {}
     for topology in topologies:
         opened = topology.opened
-        if topology.bridged and not topology.topology.topics:
+        has_subscriptions = any(not interest.local for interest in topology.topology.subscriptions or ())
+        if topology.bridged and not (topology.topology.topics or has_subscriptions):
             continue
         if not opened.joined and opened.deployment is None:
             with collector_paused():

@@ -18,6 +18,7 @@ from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
 from momlint.findings.verdict import State
 from momlint.lint.working_links import without_broken_links
+from momlint.tools.flow.prefixed import published_name
 from momlint.tools.flow.receivers import Reception
 from momlint.tools.flow.replay import Destination, Replay, ReplayedRoute
 
@@ -29,6 +30,8 @@ def replayed(query: FlowQuery, destinations: Sequence[Destination], topic: str |
         return [[] for _ in destinations]
     working, _ = without_broken_links(query.opened.loaded)
     scenario = selected_scenario(query, relay_of(working))
+    if topic is not None and query.sender is None:
+        topic = published_name(scenario.normal, topic, query.start, query.start)
     return Replay(scenario, topology, query.start, query.sender, topic).routes(destinations)
 
 

@@ -38,6 +38,19 @@ class ForbiddenBrokers(Collection[int]):
         skipped = self.others.keys() & self.subscribers.union(self.always)
         return len(self.always) + len(self.others) - len(skipped)
 
+    def without(self, brokers: Collection[int]) -> ForbiddenBrokers:
+        """Return the same lists without some brokers."""
+        if not brokers:
+            return self
+        always = {broker: index for broker, index in self.always.items() if broker not in brokers}
+        return ForbiddenBrokers(always, self.others, self.subscribers.union(brokers))
+
+    def only(self, brokers: Collection[int]) -> ForbiddenBrokers:
+        """Return the same lists with only some of their brokers."""
+        always = {broker: self.always[broker] for broker in sorted(brokers) if broker in self.always}
+        others = {broker: self.others[broker] for broker in sorted(brokers) if broker in self.others}
+        return ForbiddenBrokers(always, others, self.subscribers)
+
     def path_of(self, broker: int) -> tuple[str, int]:
         """Return the key of the list that forbids a broker, and its index there. Raises `KeyError` for any other."""
         if broker in self.always:

@@ -20,8 +20,9 @@ from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.guards import Guard
+from momlint.model.topology.sharing import Sharing
 from momlint.model.topology.syntaxes import Syntax
-from momlint.model.topology.takeover import Takeovers, split_brokers
+from momlint.model.topology.takeover import Takeovers
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 from momlint.source.node_names import NO_NAMES, NodeNames
 
@@ -507,6 +508,8 @@ class Topology:
     publications: Sequence[Interest] | None = None
     #: Whether `topics` lists only requirements, so that clients may also publish and subscribe to other topics.
     partial_topics: bool = False
+    #: The entries of `topics` that share publishers, by key.
+    sharing: Mapping[str, Sharing] = field(default_factory=dict, compare=False)
     #: The clusters and stores that broker configuration declares.
     clusters: Sequence[Cluster] = ()
     #: The connections of the applications that use the brokers.
@@ -542,18 +545,6 @@ class Topology:
             for number, broker in enumerate(self.brokers)
             if number in failed or broker.host in names or broker.part_of in failed
         ]
-
-    @property
-    def has_requirements(self) -> bool:
-        """Return whether ``topics`` needs more than the basic check, which looks for a path for each plain topic."""
-        if not self.topics:
-            return False
-        if self.partial_topics or split_brokers(self.takeover):
-            return True
-        for topic in self.topics:
-            if not topic.is_plain or any(self.brokers[publisher].external for publisher in topic.publishers):
-                return True
-        return self.has_choices or self.has_address_choices
 
     @property
     def may_lose_brokers(self) -> bool:

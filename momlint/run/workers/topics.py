@@ -89,7 +89,7 @@ class FollowPublications(Work[CoveragePart | None]):
         try:
             with collector_paused():
                 return self.coverage.part(self.blocks[unit])
-        except (TooLarge, ReplayError):
+        except TooLarge:
             return None  # The caller gets the same error, and reports it.
 
     def undecided(self, unit: int, fault: UnitFault) -> CoveragePart | None:

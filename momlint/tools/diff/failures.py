@@ -10,10 +10,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
 from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
-from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.scenarios import (
+    MAX_FAILURES,
     Scenario,
     colours_of,
     is_tolerated,

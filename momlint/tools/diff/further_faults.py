@@ -58,7 +58,8 @@ class FurtherFaults:
     @property
     def is_sound(self) -> bool:
         """Return whether every requirement of the new version holds."""
-        return all(record.state is State.HOLDS for record in self._after.records.values())
+        is_refuted = any(not REQUIRED.isdisjoint(finding.meaning.refutes) for finding in self._after.errors)
+        return not is_refuted and all(record.state is State.HOLDS for record in self._after.records.values())
 
     def witnesses(self) -> list[Witness]:
         """Return the counterexamples that only the new version has."""

@@ -107,9 +107,9 @@ class RequirementVersion:
         return rows
 
     @cached_property
-    def violated(self) -> Mapping[str, Mapping[_Route, bool]]:
-        """Return whether each route of a requirement is violated."""
-        violated: dict[str, dict[_Route, bool]] = defaultdict(dict)
+    def violated(self) -> Mapping[str | None, Mapping[_Route, bool]]:
+        """Return whether each route of an entry is violated. None stands for ``subscriptions``."""
+        violated: dict[str | None, dict[_Route, bool]] = defaultdict(dict)
         for routes, by_result, verdict in self._results:
             names, (broker, _, queue, client) = verdict.relay.names, routes.subscriber
             destination = client.name if client else names[broker]
@@ -117,7 +117,8 @@ class RequirementVersion:
                 for publisher in members_of(publishers):
                     source = routes.client.name if routes.client else names[publisher]
                     route = _Route(source, destination, queue.name if queue else "")
-                    violated[routes.requirement.topic.name][route] = result in VIOLATIONS
+                    by_route = violated[routes.requirement.entry]
+                    by_route[route] = by_route.get(route, False) or result in VIOLATIONS
         return violated
 
     @cached_property

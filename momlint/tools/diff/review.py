@@ -14,8 +14,8 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
 from momlint.analysers.bridged.analyser import SECONDS
-from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
 from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.scenarios import MAX_FAILURES
 from momlint.base.clock import limited
 from momlint.base.phrasing import listed
 from momlint.findings import Report
@@ -126,7 +126,7 @@ def review(
                 clients.add(old, new, shared, relays, difference)
                 failures = FailureDifference(*relays, shared)
                 lists_failures = True
-                if faults is not None and _requires_only_topics(new):
+                if faults is not None and _states_every_delivery(new):
                     lists_failures = _add_bridged_faults(new, faults, failures.count(), section, result)
                     if faults.is_sound and len(pairs) == 1:
                         proved.append(section)
@@ -223,10 +223,11 @@ def _compare_routed(
         result.undecided += faults.add_to(section, None if is_partial else compared.left_out)
 
 
-def _requires_only_topics(version: OpenedTopology) -> bool:
-    """Return whether ``topics`` states every delivery that a bridged topology needs."""
+def _states_every_delivery(version: OpenedTopology) -> bool:
+    """Return whether the requirements of a bridged topology state every delivery that it needs."""
     topology = version.topology
-    has_other_clients = topology.partial_topics or topology.subscriptions is not None
+    has_publishers = topology.publications or any(topic.publishers for topic in topology.topics)
+    has_other_clients = topology.partial_topics or (topology.subscriptions is not None and not has_publishers)
     return not (has_other_clients or any(broker.external for broker in topology.brokers))
 
 

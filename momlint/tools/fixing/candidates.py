@@ -13,11 +13,10 @@ from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.deliveries.delivery import check_requirements
-from momlint.analysers.bridged.deliveries.repairs import repairs
 from momlint.analysers.bridged.deliveries.requirement_findings import causes as causes_of
 from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage, missing
-from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
-from momlint.analysers.bridged.model.form import Arc, Need, Relay, relay_of
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.form import Arc, Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.findings import Finding, Fix, Place, Span
 from momlint.model.topology.rewriting import route_of
@@ -179,14 +178,10 @@ class Sites:
         if outcomes is None:
             return
         try:
-            lost = check_requirements(self.relay).lost
+            listed = outcomes.listed
+            lost = check_requirements(self.relay, requirements=[*listed.required, *listed.expected]).lost
             required = causes_of(lost, outcomes)[0] if lost else []
             undelivered = [message for message in (*missing(outcomes), *required) if message.changes]
-            analysed = {message.need for message in undelivered}
-            subscribers = {finding.data.get("broker") for finding in findings if finding.code == "MOM803"}
-            for need in self.relay.wanted:
-                if self.relay.names[need.broker] in subscribers and need not in analysed:
-                    undelivered += self._published(outcomes.classes.sets, need)
         except TooLarge:
             return
         causes: dict[Place, list[UndeliveredMessage]] = {}
@@ -201,16 +196,6 @@ class Sites:
             steps = self._steps(group)
             if steps is not None:
                 yield CandidateFix(number, steps)
-
-    def _published(self, sets: TopicSets, need: Need) -> Iterator[UndeliveredMessage]:
-        """Yield the missing deliveries where a publisher's topic filter partly overlaps the subscription."""
-        for publication in self.relay.published:
-            if need.pattern is None or publication.pattern is None or publication.broker == need.broker:
-                continue
-            topic = sets.example(Constrained((whole(publication.pattern), whole(need.pattern)), ()))
-            changes = None if topic is None else repairs(self.relay, sets, publication.broker, topic, [need]).get(need)
-            if topic is not None and changes:
-                yield UndeliveredMessage(publication.broker, topic, need, changes)
 
     def _steps(self, messages: Sequence[UndeliveredMessage]) -> tuple[FixStep, ...] | None:
         """Return the edits that deliver these messages, or None if one cannot be made automatically."""

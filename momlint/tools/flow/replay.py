@@ -7,15 +7,16 @@ A route that an entry of ``topics`` requires or forbids gets the result of that 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import TopicSets, whole
+from momlint.analysers.bridged.lowering.listing import list_requirements
+from momlint.analysers.bridged.matching.patterns import TopicSets
 from momlint.analysers.bridged.model.client_links import ClientLinks
-from momlint.analysers.bridged.model.form import relay_of
-from momlint.analysers.bridged.model.requirements import requirements_of
+from momlint.analysers.bridged.model.form import Relay, relay_of
+from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.route_results import VIOLATIONS, Result, RouteResults, RouteSet, ScenarioResults
@@ -115,62 +116,67 @@ class Replay:
         # A probe has the full names of its topic, which need not start with the prefixes of the brokers.
         brokers = [replace(broker, prefix="") if broker.prefix else broker for broker in topology.brokers]
         probed = replace(topology, brokers=brokers, topics=[*topology.topics, *(probe for probe, _ in probes.values())])
-        for route_set, route in self._checked(probed, probes.keys(), self._serving_start()):
+        requirements = (
+            [entry for entry in requirements_of(relay_of(probed)) if entry.topic.name in probes] if probes else []
+        )
+        for route_set, route in self._checked(probed, requirements, self._serving_start()):
             probes[route_set.requirement.topic.name][1].append(route._replace(requirement=None))
         return routes
 
     def _declared(self) -> list[tuple[RouteSet, ReplayedRoute]]:
         """Return the results of the entries that cover the topic. A filter may fail for other topics only."""
         relay, topic = self._relay, self._topic
-        covering = [entry for entry in requirements_of(relay) if self._start in entry.publishers]
-        if topic is not None:
-            sets, tokens = TopicSets(relay.language), relay.language.tokens(topic)
-            covering = [entry for entry in covering if sets.matches(whole(entry.published(relay, self._start)), tokens)]
-        keys = {entry.topic.name for entry in covering}
-        routes = [*self._checked(relay.topology, keys, self._start)]
+        covering = [
+            entry for entry in list_requirements(relay).required if entry.entry and self._start in entry.publishers
+        ]
+        if topic is None:
+            return [*self._checked(relay.topology, covering, self._start)]
+        covering = [entry for entry in covering if _concerns(entry, relay, self._start, topic)]
+        routes = [*self._checked(relay.topology, covering, self._start)]
         doubtful = [
             route_set.requirement.topic.is_filter and route.result in VIOLATIONS and not route.is_closed
             for route_set, route in routes
         ]
-        if topic is None or not any(doubtful):
+        if not any(doubtful):
             return routes
         unprefixed = topic.removeprefix(relay.topology.brokers[self._start].prefix)
-        narrowed = [
-            replace(entry, stated_filter=unprefixed, is_filter=False) if entry.name in keys else entry
-            for entry in relay.topology.topics
-        ]
-        of_topics = self._checked(replace(relay.topology, topics=narrowed), keys, self._start)
+        for number, entry in enumerate(covering):
+            one_topic = replace(entry.topic, stated_filter=unprefixed, is_filter=False)
+            covering[number] = entry._replace(topic=one_topic, publication=None, part=None)
+        of_topics = self._checked(relay.topology, covering, self._start)
         results = zip(doubtful, routes, of_topics, strict=True)
         return [of_topic if is_doubtful else of_filter for is_doubtful, of_filter, of_topic in results]
 
     def _checked(
-        self, topology: Topology, keys: Collection[str], start: int
+        self, topology: Topology, requirements: Sequence[Requirement], start: int
     ) -> Iterator[tuple[RouteSet, ReplayedRoute]]:
-        """Yield the sender's routes in the entries of a topology that have some `keys`."""
-        if not keys:
+        """Yield the sender's routes in some requirements of a topology."""
+        if not requirements:
             return
         relay = relay_of(topology)
         declared = replace(self._with_broken_links, topics=topology.topics)
-        checker, links = RouteResults(Outcomes(relay, "graph"), keys, declared), ClientLinks(relay)
+        checker, links = RouteResults(Outcomes(relay, "graph"), requirements, declared), ClientLinks(relay)
         scenario = replace(self._scenario, normal=relay)
         results = checker.of(scenario)
         # These messages reach the broker of a queue, but no binding takes them.
         unbound = {(loss.requirement.topic.name, loss.subscriber) for loss in results.verdict.lost if loss.nearly}
         sender = None if self._sender is None else self._sender.client
+        entries: dict[str | None, Topic] = {topic.name: topic for topic in topology.topics}
         for route_set, by_result in zip(checker.sets, results.publishers, strict=True):
             if (route_set.client and route_set.client.name) != sender or not route_set.publishers >> start & 1:
                 continue
             topic = route_set.requirement.topic
+            entry = entries[route_set.requirement.entry]
             result = next(name for name, publishers in by_result.items() if publishers >> start & 1)
             if result == "refused":
                 yield route_set, _refused(route_set, results, links)
             elif result == "stalled":
                 store = checker.stopped_store(route_set.route_from(start), scenario) or results.stores[topic.name]
-                yield route_set, _stalled(topic, store)
+                yield route_set, _stalled(entry, store)
             else:
                 is_unbound = result == "lost" and (topic.name, route_set.subscriber) in unbound
                 client = route_set.subscriber.client if is_unbound else None
-                yield route_set, ReplayedRoute(topic, result, _REASONS.get(result, ""), client=client)
+                yield route_set, ReplayedRoute(entry, result, _REASONS.get(result, ""), client=client)
 
     def _probe(self, key: str, destination: Destination) -> Topic | None:
         """Return the requirement for a route between the serving brokers. Only clients and stores make it needed."""
@@ -226,6 +232,12 @@ def serving_broker(role: Role, broker: int, client: ClientHop | None, scenario: 
         return serving_end(role, client, scenario).broker
     target = scenario.moved.of(role).get(broker)
     return broker if target is None else target
+
+
+def _concerns(requirement: Requirement, relay: Relay, publisher: int, topic: str) -> bool:
+    """Return whether a topic of a publishing broker is among those of a requirement."""
+    sets, tokens = TopicSets(relay.language), relay.language.tokens(topic)
+    return any(sets.contains(topics, tokens) for topics in requirement.topics(relay, publisher))
 
 
 def _using(end: ClientEnd, name: ClientName | None) -> ClientEnd:

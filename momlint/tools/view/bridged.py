@@ -18,12 +18,13 @@ from itertools import islice
 from operator import or_
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.fault_tolerance.indirect import IndirectDeliveries
+from momlint.analysers.bridged.deliveries.delivery import check_requirements
 from momlint.analysers.bridged.fault_tolerance.resilience import interrupted_deliveries
+from momlint.analysers.bridged.fault_tolerance.single_failures import NormalDeliveries
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
-from momlint.analysers.bridged.model.requirements import requirements_of
+from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, scenario_of
 from momlint.analysers.bridged.propagation.outcomes import REDUCE_FROM, AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.arrivals import members_of
@@ -161,7 +162,7 @@ class _Copies:
         """Add the flows and the pairs of normal operation. Return False if the search is too large for the pairs."""
         outcomes, relay = self.outcomes, self.outcomes.relay
         rank = outcomes.rank
-        # The list of the subscriptions that a failure interrupts needs the outcomes of every origin.
+        # The pairs after a failure need the outcomes of every origin.
         needs_all = outcomes.size <= REDUCE_FROM or (relay.wanted and has_failures)
         footprints: list[Footprint] = []
         try:
@@ -181,11 +182,13 @@ class _Copies:
     def mark_covered(self) -> None:
         """Mark the pairs whose messages are on the route of a requirement."""
         relay = self.outcomes.relay
-        required = {entry.topic.name: entry for entry in requirements_of(relay)}
-        between = defaultdict(list)
+        required = defaultdict(list)
+        for requirement in self.outcomes.listed.required:
+            required[requirement.entry].append(requirement)
+        between: dict[tuple[int, int], list[Requirement]] = defaultdict(list)
         for route in self.picture.routes:
             if route.label in required:
-                between[route.tail, route.head].append(required[route.label])
+                between[route.tail, route.head] += required[route.label]
         for pair in self.picture.pairs:
             name = self.picture.topics[pair.topics[0]].name if pair.topics else pair.label
             topic = whole(relay.language.topic(name))
@@ -261,15 +264,17 @@ class _Copies:
 
     def _is_subscribed(self, outcomes: Outcomes, analysed: AnalysedClass, broker: int, topic: Rewritten) -> bool:
         """Return whether `broker` subscribes to a pattern that arrives as `topic`. By default, all brokers do."""
-        if not outcomes.relay.wanted:
-            return True
+        return not outcomes.relay.wanted or bool(self._subscriptions(outcomes, analysed, broker, topic))
+
+    def _subscriptions(self, outcomes: Outcomes, analysed: AnalysedClass, broker: int, topic: Rewritten) -> list[int]:
+        """Return the positions in `Relay.wanted` of the subscriptions at `broker` that match a pattern there."""
         if self._wanted is None or self._wanted[0] is not outcomes:
             self._wanted = outcomes, defaultdict(PrefixIndex)
             for number, need in enumerate(outcomes.relay.wanted):
                 self._wanted[1][need.broker].add(prefix_of(need.pattern), number)
         prefix = topic.add if topic.is_fixed else analysed.topic_class.prefix(topic)
-        needs = (outcomes.relay.wanted[number] for number in self._wanted[1][broker].along(prefix))
-        return any(outcomes.classes.meets(analysed.topic_class, topic, need) for need in needs)
+        numbers, wanted = self._wanted[1][broker].along(prefix), outcomes.relay.wanted
+        return [number for number in numbers if outcomes.classes.meets(analysed.topic_class, topic, wanted[number])]
 
     def _delivery(self, outcomes: Outcomes, analysed: AnalysedClass, broker: int, topic: Rewritten) -> PairDelivery:
         """Describe how a pattern arrives at `broker` as `topic`: by one loop, or by a path for each copy."""
@@ -335,11 +340,23 @@ class _Copies:
             self._worst_delivery(after_failure, known=parts, usual=analysed, pair=pair, topic=topic, scenario=scenario)
             for pair, (analysed, topic) in zip(self.picture.pairs, self.analysed, strict=False)
         ]
-        return interrupted_deliveries(self.outcomes, after_failure, scenario, self._indirect), deliveries
+        if self.outcomes.relay.publishes_anything:
+            return self._lost_pairs(deliveries), deliveries
+        return interrupted_deliveries(self._normal_deliveries, scenario), deliveries
 
     @cached_property
-    def _indirect(self) -> IndirectDeliveries:
-        return IndirectDeliveries(self.outcomes)
+    def _normal_deliveries(self) -> NormalDeliveries:
+        relay, required = self.outcomes.relay, self.outcomes.listed.required
+        return NormalDeliveries(relay, required, check_requirements(relay, requirements=required))
+
+    def _lost_pairs(self, deliveries: Sequence[PairDelivery]) -> list[tuple[int, int]]:
+        """Return the broker and the subscription of each lost pair, if no publications are declared."""
+        lost: set[tuple[int, int]] = set()
+        for pair, (analysed, topic), delivery in zip(self.picture.pairs, self.analysed, deliveries, strict=False):
+            if delivery.status in ("lost", "cut"):
+                numbers = self._subscriptions(self.outcomes, analysed, pair.head, topic)
+                lost.update((pair.tail, number) for number in numbers)
+        return sorted(lost)
 
     def _worst_delivery(
         self,

@@ -87,6 +87,8 @@ class BridgedRoutes:
         most_blocked = max(1, _MAX_BLOCKED // max(1, len(declared.topology.topics)))
         self._results = RouteResults(Outcomes(working, "graph"), declared=declared.topology, most_blocked=most_blocked)
         self._sets = self._results.sets
+        #: The entry of ``topics`` that each requirement belongs to. It is empty for ``subscriptions``.
+        self._entries = {required.topic.name: required.entry or "" for required in self._results.requirements}
         self._conditions = HopConditions(picture, loaded, places)
 
     def trace(
@@ -133,7 +135,7 @@ class BridgedRoutes:
         """Order the keys: those that do not hold come first, and the entries of ``topics`` take turns."""
         turns: Counter[tuple[str, int]] = Counter()
         ranks = {}
-        for key in sorted(records.keys() & {entry.topic.name for entry in self._results.requirements}):
+        for key in sorted(records.keys() & self._entries.values()):
             record = records[key]
             turns[record.file, record.line] += 1
             ranks[key] = record.state is State.HOLDS, turns[record.file, record.line]
@@ -150,8 +152,10 @@ class BridgedRoutes:
         self, scenarios: Sequence[Scenario], results: Mapping[int, ScenarioResults], keys: Sequence[str], seconds: float
     ) -> dict[str, dict[int, list[LongestRoute]]]:
         """Return the longest route for each budget, by key and then by state."""
-        by_key = {entry.topic.name: entry for entry in self._results.requirements}
-        ordered = (by_key[key] for key in keys)
+        by_entry: dict[str | None, list[Requirement]] = defaultdict(list)
+        for requirement in self._results.requirements:
+            by_entry[requirement.entry].append(requirement)
+        ordered = (requirement for key in keys for requirement in by_entry[key])
         budgeted = [entry for entry in ordered if entry.topic.has_latency_budget or entry.topic.max_hops is not None]
         longest: dict[str, dict[int, list[LongestRoute]]] = defaultdict(dict)
         if not budgeted or not results:
@@ -168,7 +172,8 @@ class BridgedRoutes:
                 continue
             for key, routes in measured.items():
                 if routes:
-                    longest[key][state] = routes
+                    by_state = longest[self._entries[key]]
+                    by_state[state] = _longest_by_unit([*by_state.get(state, ()), *routes])
         if not is_whole:
             self._picture.notes.append("The table of topics omits some latencies and hops: they are too costly.")
         return longest
@@ -179,9 +184,9 @@ class BridgedRoutes:
         for state, result in results.items():
             for routes, by_result in zip(self._sets, result.publishers, strict=True):
                 for name, publishers in by_result.items():
-                    counts[routes.requirement.topic.name][state][_STATUSES[name]] += publishers.bit_count()
+                    counts[routes.requirement.entry or ""][state][_STATUSES[name]] += publishers.bit_count()
             for key, blocked in (+self._results.unlisted).items():
-                counts[key][state]["blocked"] += blocked
+                counts[self._entries[key]][state]["blocked"] += blocked
         return counts
 
     def _chosen(
@@ -198,9 +203,9 @@ class BridgedRoutes:
                 for name, publishers in by_result.items():
                     if _STATUSES[name] in VIOLATIONS:
                         violated[number] |= publishers
-                        key = self._sets[number].requirement.topic.name
+                        key = self._entries[self._sets[number].requirement.topic.name]
                         examples.setdefault((key, state), _Route(number, next(members_of(publishers))))
-        chosen: dict[str, dict[_Route, None]] = {entry.topic.name: {} for entry in self._results.requirements}
+        chosen: dict[str, dict[_Route, None]] = {key: {} for key in self._entries.values()}
         for (key, _), route in examples.items():
             chosen[key][route] = None
         for key, by_state in longest.items():
@@ -210,7 +215,7 @@ class BridgedRoutes:
         max_routes = min(MAX_ROUTES, max(1, MAX_ALL_ROUTES // max(1, len(chosen))))
         all_publishers = [routes.publishers for routes in self._sets]
         for number, publishers in (*enumerate(violated), *enumerate(all_publishers)):
-            selected = chosen[self._sets[number].requirement.topic.name]
+            selected = chosen[self._entries[self._sets[number].requirement.topic.name]]
             room = max(0, max_routes - len(selected))
             new_sources = (source for source in members_of(publishers) if (number, source) not in selected)
             for source in list(islice(new_sources, room)):
@@ -372,6 +377,14 @@ class BridgedRoutes:
 
     def _name(self, broker: int) -> str:
         return self._picture.brokers[broker].id
+
+
+def _longest_by_unit(measured: Sequence[LongestRoute]) -> list[LongestRoute]:
+    """Return the longest route for each budget. An entry has several if it shares the publishers of others."""
+    by_unit: dict[str, LongestRoute] = {}
+    for route in measured:
+        by_unit[route.length.unit] = max(by_unit.get(route.length.unit, route), route, key=lambda other: other.length)
+    return [*by_unit.values()]
 
 
 def _tightest(measured: Sequence[LongestRoute]) -> _Route:

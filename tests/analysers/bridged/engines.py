@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
+from momlint.analysers.bridged.fault_tolerance import resilience
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Classes, TopicClass
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.analysers.bridged.solver.smt import decide
 from momlint.base.access import Access
+from momlint.findings import Draft
 from momlint.model.topology import Topology
 from momlint.readers.inputs.opening import open_bytes
 
@@ -17,6 +21,14 @@ def topology_of(text: str) -> Topology:
     assert loaded.problems == []
     assert loaded.topology is not None
     return loaded.topology
+
+
+def in_normal_operation(outcomes: Outcomes) -> DeliveryVerdict:
+    return check_requirements(outcomes.relay, requirements=outcomes.listed.required, undecided=[])
+
+
+def single_points(outcomes: Outcomes) -> list[Draft]:
+    return [*resilience.single_points(outcomes, in_normal_operation(outcomes))]
 
 
 def holds(classes: Classes, found: TopicClass, topic: Tokens) -> bool:

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import momlint
+from momlint.analysers.bridged.lowering.listing import list_requirements
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.solver import cross_check
 from momlint.analysers.bridged.storage import durability
@@ -150,5 +151,6 @@ def test_the_engines_agree_on_qos_shared_connections_and_loop_prevention(seed: i
     }
     queries = cross_check.Queries()
     checker = cross_check.CrossCheck(cross_check.Engines("smt"), queries)
-    durability.check_durability(replace(relay, guards=tuple(guards)), configured, checker, Ledger())
+    relay = replace(relay, guards=tuple(guards))
+    durability.check_durability(relay, list_requirements(relay).durable, configured, checker, Ledger())
     assert queries.confirmed == queries.asked > 0

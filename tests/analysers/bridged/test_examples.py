@@ -33,11 +33,12 @@ def drafts(text: str) -> list[Draft]:
     return found
 
 
-@pytest.mark.parametrize(("name", "codes"), [("plant", []), ("growing", ["MOM807"])])
+@pytest.mark.parametrize(("name", "codes"), [("plant", ["MOM501"] * 4), ("growing", ["MOM807", "MOM501", "MOM501"])])
 def test_an_example(name: str, codes: list[str]) -> None:
     found = drafts((EXAMPLES / f"{name}.yaml").read_text(encoding="utf-8"))
     # The hub and the three links towards the cloud are single points of failure.
-    assert [draft.code for draft in found] == codes + ["MOM501"] * 4
+    # A failure that leaves the growing loop in place gets no advice.
+    assert [draft.code for draft in found] == codes
 
 
 def test_copies_under_different_topics_are_not_duplicates() -> None:

@@ -13,7 +13,6 @@ import pytest
 from bench.bench_filters import SHAPES, write
 from momlint.analysers.bridged.deliveries.undelivered import missing
 from momlint.analysers.bridged.deliveries.unheard import unreceived_publications
-from momlint.analysers.bridged.fault_tolerance import resilience
 from momlint.analysers.bridged.filters import dead_filters
 from momlint.analysers.bridged.loops.causes import duplicates_of
 from momlint.analysers.bridged.model.form import Relay, relay_of
@@ -22,7 +21,7 @@ from momlint.cli import main
 from momlint.model.network.topics import Covering, matches, normal
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.duplicates import MAX_STATES, is_duplicated
-from tests.analysers.bridged.engines import topology_of
+from tests.analysers.bridged.engines import in_normal_operation, single_points, topology_of
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
@@ -66,7 +65,6 @@ def random_topology(rng: random.Random, generate: Callable[..., str]) -> str:
 
 
 def faults_of(outcomes: Outcomes) -> list[object]:
-    undelivered = [*missing(outcomes)]
     return [
         {(found.origin, arc) for found, outcome in outcomes.analysed for arc in outcome.looping},
         {
@@ -74,9 +72,9 @@ def faults_of(outcomes: Outcomes) -> list[object]:
             for analysed in outcomes.analysed
             for duplicate, copies, parted in duplicates_of(outcomes, analysed)
         },
-        {(message.need, message.source if message.is_known else None) for message in undelivered},
-        [*resilience.cuts(outcomes)],
-        [*unreceived_publications(outcomes, undelivered)],
+        {message.need for message in missing(outcomes)},
+        single_points(outcomes),
+        [*unreceived_publications(outcomes, in_normal_operation(outcomes).lost)],
         [*dead_filters(outcomes)],
     ]
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+from contextlib import nullcontext
 
 import pytest
 
 import momlint
-from momlint.analysers.bridged.fault_tolerance import resilience
+from momlint.analysers.bridged.model.scenarios import MAX_FAILURES
+from tests.support.reductions import forced_reductions
 
 RENAMING = {"filter": "line/#", "add": "site/"}
 #: A subscription, a link filter that delivers all its messages, and one that delivers only some.
@@ -18,12 +20,9 @@ KINDS = {
 
 
 @pytest.fixture(params=["unreduced", "reduced"], autouse=True)
-def search(request, monkeypatch):
-    if request.param == "reduced":
-        monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
-        monkeypatch.setattr("momlint.analysers.bridged.search.scope.FEW", 0)
-        monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
-        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.outages._WIDE", 6)
+def search(request):
+    with forced_reductions() if request.param == "reduced" else nullcontext():
+        yield
 
 
 def plant(subscription, filters, **failures):
@@ -44,10 +43,11 @@ def plant(subscription, filters, **failures):
 
 
 def errors(design):
-    """Return the code and the failed elements of each error. A design without errors must be proved."""
+    """Return the code and the failed elements of each error. A design with no error or warning is proved."""
     report = momlint.check_text(json.dumps(design, indent=1))
     found = [(finding.code, *finding.witness.cut) for finding in report.findings if finding.severity == "error"]
-    assert (report.verdict.status == "proved") == (not found)
+    has_lost_part = any(finding.code == "MOM803" for finding in report.findings)
+    assert (report.verdict.status == "proved") == (not found and not has_lost_part)
     return found
 
 
@@ -137,7 +137,7 @@ def test_a_wider_publication_does_not_hide_a_covered_one(filters):
 
 @pytest.mark.slow
 def test_many_sites_with_their_own_prefixes_are_decided():
-    sites = [f"s{number}" for number in range(resilience.MAX_FAILURES // 2 + 1)]
+    sites = [f"s{number}" for number in range(MAX_FAILURES // 2 + 1)]
     design = plant("+/line/#", [], tolerate={"links": 1})
     design["brokers"] = {name: {} for name in (*sites, "east", "west", "cloud")}
     design["publications"] = [{"at": site, "filter": "line/#"} for site in sites]

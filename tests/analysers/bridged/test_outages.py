@@ -6,10 +6,9 @@ import random
 
 import pytest
 
-from momlint.analysers.bridged.fault_tolerance import resilience
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from tests.analysers.bridged.engines import topology_of
+from tests.analysers.bridged.engines import single_points, topology_of
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
@@ -46,6 +45,6 @@ def test_shared_graphs_give_the_findings_of_separate_searches(few: int, monkeypa
         full, reduced = Outcomes(relay, "graph"), Outcomes(relay, "graph")
         full.compute()
         reduced.find_faults()
-        assert [*resilience.cuts(reduced)] == [*resilience.cuts(full)], text
+        assert single_points(reduced) == single_points(full), text
         shared += "shared failures" in reduced.applied
     assert shared > count / 2

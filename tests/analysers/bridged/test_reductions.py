@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 
 from momlint.analysers.bridged.deliveries.undelivered import missing
-from momlint.analysers.bridged.fault_tolerance import resilience
 from momlint.analysers.bridged.loops.causes import duplicates_of
 from momlint.analysers.bridged.loops.traffic import TrafficIndex
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.arrivals import members_of
 from tests.analysers.bridged.brute import GENERATORS, Found, parsed, published, random_filter, random_topic
 from tests.analysers.bridged.duplicates import MAX_STATES, is_duplicated, receives
-from tests.analysers.bridged.engines import topology_of
+from tests.analysers.bridged.engines import in_normal_operation, single_points, topology_of
 from tests.analysers.bridged.fleets import random_fleet, simulate
 from tests.analysers.bridged.following_advice import check, follow_all
 from tests.reference.bridged_topics import matches
@@ -108,12 +108,12 @@ def compare(text: str) -> Counter[str] | None:
         duplicates = any(True for analysed in reduced.analysed for _ in duplicates_of(reduced, analysed))
         assert duplicates == any(is_duplicated(relay, *item) for item in results.items()), text
     if is_exact:
-        found = {
-            (message.need.broker, message.need.name, message.source if message.is_known else None)
-            for message in missing(reduced)
-        }
+        found = {(message.need.broker, message.need.name, None) for message in missing(reduced)}
+        for lost in in_normal_operation(reduced).lost:
+            subscription = lost.requirement.subscription.name
+            found |= {(lost.subscriber.broker, subscription, source) for source in members_of(lost.publishers)}
         assert found == undelivered(relay, results), text
-        assert [*resilience.cuts(reduced)] == [*resilience.cuts(full)], text
+        assert single_points(reduced) == single_points(full), text
     return reduced.applied
 
 

@@ -6,12 +6,11 @@ import pytest
 
 import momlint
 from momlint.analysers.bridged.failure_search import screening
-from momlint.analysers.bridged.fault_tolerance import failures, resilience
+from momlint.analysers.bridged.fault_tolerance import failures
 from momlint.analysers.bridged.fault_tolerance.branches import TreeBranches
 from momlint.analysers.bridged.fault_tolerance.outages import Outages
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
 from momlint.analysers.bridged.propagation import reduction
-from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.bridged.propagation.outlines import Outline, Outlines
 from momlint.analysers.bridged.propagation.probing import OriginProbe
 from momlint.analysers.bridged.propagation.pruning import Pruner
@@ -20,7 +19,7 @@ from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.findings import Report
-from momlint.findings.verdict import Trusted
+from momlint.findings.verdict import Property, Trusted
 
 HEAD = "momlint: 1\nrouting: {protocol: relay, guard: {split_horizon: connection}}\n"
 FLEET = f"""{HEAD}\
@@ -84,13 +83,7 @@ CAUGHT = {
     "skipped failure": (SHARED_SITE, False, (failures, "_is_leaf", lambda *_: True)),
     "twins": (SHARED_SITE, True, (Pruner, "twins", all_twins)),
     "affected brokers": (SHARED_SITE, True, (Pruner, "affected", lambda *_: set())),
-    "subscription": (CHAIN + SUBSCRIBED + ANY_LINK, False, (resilience, "_interrupted", lambda *_: {})),
-    "tree branches": (CHAIN + SUBSCRIBED + ANY_LINK, True, (TreeBranches, "loss", lambda *_: None)),
-    "shared failures": (
-        CHAIN + "  - {from: a, to: c, topics: [{filter: u}]}\n" + SUBSCRIBED + ANY_LINK,
-        True,
-        (Outages, "lost", lambda *_: ({}, {})),
-    ),
+    "subscription": (CHAIN + SUBSCRIBED + ANY_LINK, False, (failures, "_is_leaf", lambda *_: True)),
     "lost race": (RACE, False, (Orders, "missing", lambda *_: None)),
     "second copy": (
         CHAIN + "  - {from: a, to: c, deduplicated: true}\n",
@@ -111,9 +104,12 @@ NAMED = {
     "equal families": (TRIANGLE, (reduction.Reduction, "_suspects_of", lambda *_: set())),
     "core origins": (TRIANGLE, (reduction, "publishers", lambda *_: [])),
     "skipped origins": (TRIANGLE, (OriginProbe, "remaining", lambda *_: ())),
-    "shared classes": (
-        CHAIN.replace("to: c}", "to: c, topics: [{filter: t/a}]}") + SUBSCRIBED.replace("filter: t", "filter: t/+"),
-        (PublicationCoverage, "_expectations", lambda *_: ()),
+}
+SHORTCUTS = {
+    "tree branches": (CHAIN, (TreeBranches, "loss", lambda *_: None)),
+    "shared failures": (
+        CHAIN + "  - {from: a, to: c, topics: [{filter: u}]}\n",
+        (Outages, "lost", lambda *_: ({}, {})),
     ),
 }
 
@@ -155,6 +151,18 @@ def test_the_verdict_names_a_reduction_that_z3_cannot_check(monkeypatch, name):
     assert verdict.status == "proved"
     for entry in verdict.properties:
         assert entry.name not in broken or entry.solver == "none" or Trusted.REDUCED_NETWORK in entry.trusted
+
+
+@pytest.mark.parametrize("name", SHORTCUTS)
+def test_the_verdict_does_not_credit_z3_for_a_shortcut(monkeypatch, name):
+    network, bug = SHORTCUTS[name]
+    reduce_everything(monkeypatch)
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
+    assert check(network + SUBSCRIBED + ANY_LINK).verdict.status == "failed"
+    monkeypatch.setattr(*bug)
+    verdict = check(network + SUBSCRIBED + ANY_LINK).verdict
+    assert verdict.status == "proved"
+    assert [entry.solver for entry in verdict.properties if entry.name == Property.FAULT_TOLERANCE] == ["partial"]
 
 
 @pytest.mark.parametrize("text", [FLEET, SHARED_SITE.replace("site: town-17", "site: yard")], ids=["never", "tolerate"])

@@ -168,7 +168,7 @@ subscriptions: [{at: d, filter: "x.y"}]
 def test_limits_are_raised() -> None:
     fixed, after = fix(CHAIN)
     assert after == CHAIN.replace("max_hops: 1  # too few", "max_hops: 2  # too few")
-    assert [finding.code for finding in fixed.gone if finding.code != "MOM805"] == ["MOM201", "MOM803"]
+    assert [finding.code for finding in fixed.gone if finding.code != "MOM805"] == ["MOM803"]
 
 
 MESH = """\

@@ -1,4 +1,4 @@
-"""Checks the requirements in ``topics`` against a bridged topology, in normal operation or after failures.
+"""Checks requirements against a bridged topology, in normal operation or after failures.
 
 A requirement can be violated in three ways: a topic does not arrive, it exceeds ``max_hops`` or ``max_latency_ms``, or
 it reaches a broker or client that ``never`` forbids. `check_requirements` follows each topic class of a requirement and
@@ -23,6 +23,7 @@ from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.choices.inlet_choices import inlet_diversion
 from momlint.analysers.bridged.deliveries.confirming import MAX_CONFIRMED, SolverShare
+from momlint.analysers.bridged.deliveries.kept_copies import long_copies, may_keep_long_copy
 from momlint.analysers.bridged.deliveries.stopped_clients import (
     StoppedClient,
     refused_names,
@@ -99,6 +100,7 @@ class DeliveryVerdict:
     subscriber or forbidden broker or client. `lost`, `late` and `forbidden` hold examples of them. A client whose
     rights are unknown is in `leaked` if a copy reaches its broker. `stopped` has the clients with a faulty link.
     `too_slow` is like `too_far` for ``max_latency_ms``, and `slowest` has the worst such copy of each requirement.
+    `cut_beyond` is like `undelivered` for the routes that get MOM510.
     """
 
     relay: Relay
@@ -113,6 +115,7 @@ class DeliveryVerdict:
     stopped: dict[tuple[str, str, str], StoppedClient] = field(default_factory=dict)
     too_slow: dict[tuple[str, Subscriber], int] = field(default_factory=dict)
     slowest: dict[str, Trip] = field(default_factory=dict)
+    cut_beyond: dict[tuple[str, Subscriber], int] = field(default_factory=dict)
 
     def stops(self, key: str, client: ClientEnd | None) -> bool:
         """Return whether the link of a client loses messages of a requirement. None stands for a broker."""
@@ -121,7 +124,7 @@ class DeliveryVerdict:
     @property
     def violated(self) -> set[str]:
         """Return the keys of the requirements with any violation."""
-        kinds = self.undelivered, self.too_far, self.too_slow, self.leaked, self.stopped
+        kinds = self.undelivered, self.too_far, self.too_slow, self.leaked, self.stopped, self.cut_beyond
         return {route[0] for routes in kinds for route in routes}
 
 
@@ -142,7 +145,7 @@ def check_requirements(
 
     - `moved` says where the clients of the failed brokers are.
     - `connected` returns the set of publishers that must reach a broker, given a requirement's key and the broker.
-    - `requirements` selects some of `requirements_of`.
+    - `requirements` defaults to the entries of ``topics``.
     - `undecided` collects the keys of the requirements that are too large, so that the others are still checked.
     - `follower` is an existing index of the topology for the same subscribers.
     - `into` is an empty verdict to fill, so that the caller keeps the violations found before a time limit.
@@ -343,6 +346,7 @@ class _Check:
         absences: list[ArrivalClaim] = []
         delays: list[ArrivalClaim] = []
         arriving: dict[int, int] = {}
+        within_hops: dict[int, int] = {}
         numbers = range(len(self._required)) if needs_examples else sorted({*self._open, *followed.accepted})
         for number in numbers:
             # Each set of publishers contains the next: `required` must deliver, `possible` deliver under some run-time
@@ -354,7 +358,7 @@ class _Check:
                 timely = possible if limit is None else required & _origins(near, spots)
             else:
                 arrived, timely = required & certain.get(number, 0), required & certainly_near.get(number, 0)
-            arriving[number] = arrived
+            arriving[number], within_hops[number] = arrived, timely
             if timely:
                 delivered.setdefault(timely, []).append(spots)
             if arrived != required and arrivals.search.growth and not is_final:
@@ -376,6 +380,7 @@ class _Check:
                 if len(delays) < MAX_CONFIRMED:
                     delays.append(ArrivalClaim((source,), (spots,), arrives=False))
         self._latency(followed, arriving)
+        self._kept_copies(followed, within_hops)
         if self._cross_check is None:
             return
         deliveries = [
@@ -411,6 +416,21 @@ class _Check:
             self._worst_time = slow.worst_time
         if self._cross_check is not None:
             slow.confirm(self._cross_check, self._share)
+
+    def _kept_copies(self, followed: Followed, routes: Mapping[int, int]) -> None:
+        """Record those of some routes with a short path whose subscriber may keep a copy that exceeds ``max_hops``."""
+        relay, limit = self._verdict.relay, self._requirement.topic.max_hops
+        if limit is None or not may_keep_long_copy(relay, followed, limit, has_time_limit=self._time_limit is not None):
+            return
+        if self._cross_check is not None:
+            self._cross_check.graph_alone(Property.BUDGETS)
+        try:
+            for source, number, path in long_copies(relay, followed, routes, limit, self._time_limit):
+                if self._delay(number, 1 << source):
+                    broker = self._requirement.subscribers[number].broker
+                    self._verdict.late.append(self._trip(followed, source, broker, path))
+        except TooLarge:
+            self._is_unmeasured = True
 
     def _divert(self, followed: Followed, number: int, publishers: int, guarantees: Guarantees | None) -> None:
         """Record publishers from which a class reaches a subscriber only under some choices."""

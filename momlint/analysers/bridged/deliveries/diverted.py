@@ -1,4 +1,4 @@
-"""Finds the declared subscriptions whose messages arrive only under some choices at run time.
+"""Finds the subscriptions that get a message only under some choices at run time, if no publications are declared.
 
 At a fork, a broker gives each copy of a message to only one of several links. A message is diverted if some of those
 choices lead it to a subscription and others do not. The order of arrival over ``deduplicated`` links is a choice too.
@@ -15,23 +15,18 @@ from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.arrivals import Arrivals
-from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
+from momlint.analysers.bridged.search.classes import Classes, TopicClass
 from momlint.analysers.bridged.search.states import Spot
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck
 
 
 class Diverted(NamedTuple):
-    """A message that may miss the subscription `number` of `Relay.wanted`.
-
-    With `is_owed`, the subscription matches a declared publication, so it requires this message. Otherwise it requires
-    messages from at least one publisher, and none of them is certain to arrive.
-    """
+    """A message that may miss the subscription `number` of `Relay.wanted`. No other one is certain to arrive."""
 
     number: int
     source: int
     topic: Tokens
     diversion: Diversion
-    is_owed: bool
 
 
 def diverted(outcomes: Outcomes, cross_check: CrossCheck | None = None) -> list[Diverted]:
@@ -42,18 +37,14 @@ def diverted(outcomes: Outcomes, cross_check: CrossCheck | None = None) -> list[
     if not (outcomes.racing_origins or (relay.has_choices and relay.forks.at)):
         return []
     search = _Search(relay, cross_check)
-    origins = [broker for broker in relay.published_at if not relay.topology.brokers[broker].external]
     affected = _leading_to_forks(relay) | outcomes.racing_origins
-    messages = [message for origin in origins if origin in affected for message in search.follow(origin)]
-    owed = [message for message in messages if message.is_owed]
-    # Keep the first message of each other subscription. It is reported unless another message is certain to arrive.
+    messages = [message for origin in relay.origins if origin in affected for message in search.follow(origin)]
+    # Keep the first message of each subscription. It is reported unless another message is certain to arrive.
     unserved = {message.number: message for message in reversed(messages)}
-    for message in owed:
-        unserved.pop(message.number, None)
-    for origin in origins:
+    for origin in relay.origins:
         if origin not in affected and not search.served.issuperset(unserved):
             search.follow(origin)
-    return [*owed, *(message for number, message in unserved.items() if number not in search.served)]
+    return [message for number, message in unserved.items() if number not in search.served]
 
 
 def _leading_to_forks(relay: Relay) -> set[int]:
@@ -94,9 +85,8 @@ class _Search:
         arrivals = Arrivals(relay, topic_class, [origin])
         targets: dict[int, list[Spot]] = {}
         for broker, name in arrivals.spots:
-            # If any broker may publish anything, a subscription asks for the messages of another broker.
-            if broker == origin and relay.publishes_anything:
-                continue
+            if broker == origin:
+                continue  # A subscription asks for the messages of another broker.
             for number in self._wanted_at.get(broker, ()):
                 if classes.meets(topic_class, name, relay.wanted[number]):
                     targets.setdefault(number, []).append((broker, name))
@@ -110,6 +100,4 @@ class _Search:
             claims = [ArrivalClaim((origin,), (spots,), number in certain) for number, spots in targets.items()]
             self._cross_check.requirement(relay, topic_class, claims, None, every_choice=True)
         for number in sorted(targets.keys() - certain):
-            pattern = relay.as_called(relay.wanted[number], origin).pattern
-            is_owed = not relay.publishes_anything and bool(classes.share(topic_class, Rewritten(), pattern))
-            yield Diverted(number, origin, topic_class.example, guarantees.diversion(origin, number), is_owed)
+            yield Diverted(number, origin, topic_class.example, guarantees.diversion(origin, number))

@@ -15,7 +15,7 @@ from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import lacks_latency, processing_time, states_latency, time_limit
 from momlint.analysers.bridged.model.form import Arc, Relay
-from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
+from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, tolerance_of, tolerated
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.search.states import Spot
@@ -35,10 +35,10 @@ class LatencySummary:
     drafts: list[Draft] = field(default_factory=list)
 
 
-def summarise_latencies(relay: Relay) -> LatencySummary:
+def summarise_latencies(relay: Relay, requirements: Sequence[Requirement]) -> LatencySummary:
     """Return the summary of a topology with latency budgets. Raises `TooLarge`."""
-    requirements = requirements_of(relay)
-    topics = [entry.topic for entry in requirements if entry.topic.has_latency_budget and entry.subscribers]
+    keys = {entry.entry for entry in requirements if entry.topic.has_latency_budget and entry.subscribers}
+    topics = [topic for topic in relay.topology.topics if topic.name in keys]
     normal, colours = Scenario(relay, ()), [colour for colour in colours_of(relay) if colour.failed]
     count = 1 + len(colours) + tolerance_of(relay).failures
     is_small = count * len(relay.arcs) * len(topics) <= _MAX_MEASURED and not relay.topology.has_address_choices
@@ -69,14 +69,14 @@ def summarise_latencies(relay: Relay) -> LatencySummary:
 
 
 def _budgeted_classes(scenario: Scenario, requirements: Sequence[Requirement]) -> Iterator[tuple[Relay, str, Followed]]:
-    """Yield the classes that have a budget in a scenario, each with the topology and the key of its requirement."""
+    """Yield the classes that have a budget in a scenario, each with the topology and the key of its entry."""
     moved = [entry.moved(scenario.moved) for entry in requirements] if scenario.moved else requirements
     relay = with_demand(scenario.working, moved)
     budgeted = [entry.with_picks() for entry in moved if time_limit(relay, entry.topic) is not None]
     follower = Follower(relay, budgeted)
     for requirement in budgeted:
         for followed in follower.follow(requirement):
-            yield relay, requirement.topic.name, followed
+            yield relay, requirement.label, followed
 
 
 def _slowest_ms(relay: Relay, followed: Followed, highest_budget: float) -> float:

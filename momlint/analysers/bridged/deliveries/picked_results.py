@@ -37,6 +37,7 @@ def combined(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> Del
     return replace(
         first,
         undelivered=_union(verdict.undelivered for verdict in (first, *others)),
+        cut_beyond=_union(verdict.cut_beyond for verdict in (first, *others)),
         too_far=_union(verdict.too_far for verdict in (first, *others)),
         too_slow=_union(verdict.too_slow for verdict in (first, *others)),
         slowest=_slowest([first, *others]),
@@ -142,7 +143,7 @@ def missing_in_some_way(outcomes: Outcomes) -> list[UndeliveredMessage]:
     relay, ways = outcomes.relay, outcomes.ways
     first = [*missing(outcomes)]
     targets = {need.broker for need in relay.wanted if not (need.required or need.local)}
-    if not ways.choices or not targets:
+    if not (ways.choices and targets and relay.publishes_anything):
         return first
     by_way: list[tuple[Way, list[UndeliveredMessage]]] = [({}, first)]
     other_ways = (
@@ -180,5 +181,5 @@ def missing_in_some_way(outcomes: Outcomes) -> list[UndeliveredMessage]:
 
 
 def _route(message: UndeliveredMessage) -> tuple[object, ...]:
-    """Return a key for the subscription and publisher of a message, which is the same in every way."""
-    return message.need.place, message.need.broker, message.source if message.is_known else None
+    """Return a key for the subscription of a message, which is the same in every way."""
+    return message.need.place, message.need.broker

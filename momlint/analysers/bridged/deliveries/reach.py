@@ -1,7 +1,7 @@
 """Reports subscriptions that published messages do not reach (MOM803), with one finding per cause.
 
-`undelivered` finds each `UndeliveredMessage`, with the configuration changes that would deliver it. This module groups
-the messages by their first change, and writes the findings.
+`requirement_findings` and `undelivered` find each `UndeliveredMessage`, with the configuration changes that would
+deliver it. This module groups the messages by their first change, and writes the findings.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange
-from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage, missing
+from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Need, Relay
@@ -36,15 +36,6 @@ class _Cause:
     kind: str
     place: Place
     missing: list[UndeliveredMessage] = field(default_factory=list)
-
-
-def out_of_reach(outcomes: Outcomes) -> Iterator[Draft]:
-    """Yield MOM803 for subscriptions that miss messages. Raises `ReplayError`.
-
-    A message published on a matching topic must reach the subscription. If no publications are declared, or topics
-    match only after remapping, messages from at least one publisher must arrive.
-    """
-    return report(outcomes, missing(outcomes))
 
 
 def report(outcomes: Outcomes, messages: Iterable[UndeliveredMessage]) -> Iterator[Draft]:

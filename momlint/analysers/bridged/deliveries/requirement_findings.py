@@ -53,19 +53,25 @@ def requirement_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
     by_reader: dict[tuple[str, str, bool], tuple[Trip, ClientEnd]] = {}
     for trip in verdict.forbidden:
         if (reader := trip.reader) is not None:
-            key = trip.requirement.topic.name, reader.name, reader.hop.readable is None
+            key = trip.requirement.label, reader.name, reader.hop.readable is None
             by_reader.setdefault(key, (trip, reader))
             continue
         last = trip.path[-1]
         arc = (trip.relay or verdict.relay).arcs[last.arc]
-        by_link.setdefault((trip.requirement.topic.name, arc.entries[last.entry].place), trip)
+        by_link.setdefault((trip.requirement.label, arc.entries[last.entry].place), trip)
     yield from within_limit(verdict.relay, by_link.values(), partial(_forbidden, verdict))
     yield from within_limit(verdict.relay, by_reader.values(), lambda reading: _readable(verdict, *reading))
-    yield from within_limit(verdict.relay, verdict.late, partial(_late, verdict))
+    late: dict[str, Trip] = {}
+    for trip in verdict.late:
+        late.setdefault(trip.requirement.label, trip)
+    yield from within_limit(verdict.relay, late.values(), partial(_late, verdict))
     slow_routes: Counter[str] = Counter()
     for (name, _), publishers in verdict.too_slow.items():
         slow_routes[name] += publishers.bit_count()
-    yield from within_limit(verdict.relay, verdict.slowest.values(), partial(_slow, verdict, slow_routes))
+    slowest: dict[str, Trip] = {}
+    for trip in verdict.slowest.values():
+        slowest.setdefault(trip.requirement.label, trip)
+    yield from within_limit(verdict.relay, slowest.values(), partial(_slow, verdict, slow_routes))
 
 
 def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMessage], list[Draft]]:
@@ -133,7 +139,7 @@ def _sample_messages(lost: Sequence[Lost]) -> dict[tuple[int, Tokens], list[tupl
 
 def _diverted(loss: Lost) -> UndeliveredMessage:
     source, (broker, place, queue, _) = next(members_of(loss.publishers)), loss.subscriber
-    need = Need(broker, None, loss.requirement.topic.name, place, required=True)
+    need = Need(broker, None, loss.requirement.label, place, required=True)
     others = loss.publishers ^ (1 << source)
     return UndeliveredMessage(
         source,
@@ -164,7 +170,7 @@ def _needs(relay: Relay, sets: TopicSets, loss: Lost, source: int) -> list[Need]
             return []
         if not takes_name and arriving is None:
             patterns += [pattern for pattern, denies in filters if not denies]
-    return [Need(broker, pattern, requirement.topic.name, place, required=True) for pattern in patterns]
+    return [Need(broker, pattern, requirement.label, place, required=True) for pattern in patterns]
 
 
 def _misnamed(
@@ -285,24 +291,24 @@ def _forbidden(verdict: DeliveryVerdict, trip: Trip) -> Draft:
             source=source,
             broker=broker,
             renamed="" if name == text else phrase("under-name", name=name),
-            filter=topic.name,
+            filter=trip.requirement.label,
         ),
         help="narrow the filter of this link so that it does not forward the topic",
         witness=_witness(relay, trip),
-        affected=Affected((topic.name,), verdict.leaked[trip.route].bit_count()),
+        affected=Affected((trip.requirement.label,), verdict.leaked[trip.route].bit_count()),
         related=(
             RelatedDraft(topic.never_place(trip.broker), "forbidden here"),
             *picked_addresses(relay, (step.arc for step in trip.path)),
         ),
         steps=steps,
         label=f"forwards the topic to `{broker}`",
-        data={"topic": text, "broker": broker, "source": source, "filter": topic.name},
+        data={"topic": text, "broker": broker, "source": source, "filter": trip.requirement.label},
     )
 
 
 def _readable(verdict: DeliveryVerdict, trip: Trip, reader: ClientEnd) -> Draft:
     """Return MOM819 for a copy that a forbidden client may read, or MOM816 if its rights are unknown."""
-    relay, topic, hop = trip.relay or verdict.relay, trip.requirement.topic, reader.hop
+    relay, hop = trip.relay or verdict.relay, reader.hop
     text, name = relay.language.text(trip.topic), relay.language.text(trip.name)
     route = {
         "topic": text,
@@ -311,7 +317,7 @@ def _readable(verdict: DeliveryVerdict, trip: Trip, reader: ClientEnd) -> Draft:
         "client": hop.client,
     }
     renamed = "" if name == text else phrase("under-name", name=name)
-    data = {**route, "filter": topic.name}
+    data = {**route, "filter": trip.requirement.label}
     if hop.readable is None:
         help_ = "keep the topic away from that broker, or declare the client's user and grants in the deployment"
         message = phrase("forbidden-reader-unknown", **route, renamed=renamed)
@@ -320,10 +326,10 @@ def _readable(verdict: DeliveryVerdict, trip: Trip, reader: ClientEnd) -> Draft:
     return Draft(
         "MOM819",
         reader.place.at_setting(_granting_line(relay, reader, trip.name)),
-        phrase("forbidden-reader", **route, renamed=renamed, filter=topic.name),
+        phrase("forbidden-reader", **route, renamed=renamed, filter=trip.requirement.label),
         help=f"take the right to read `{name}` from the client's user{links}",
         witness=_witness(relay, trip),
-        affected=Affected((topic.name,), verdict.leaked[trip.route].bit_count()),
+        affected=Affected((trip.requirement.label,), verdict.leaked[trip.route].bit_count()),
         related=(
             RelatedDraft(reader.place, "forbidden here"),
             *picked_addresses(relay, (step.arc for step in trip.path)),
@@ -351,13 +357,13 @@ def forbidden_takeover(relay: Relay, requirement: Requirement, failed: int, targ
     return Draft(
         "MOM819",
         relay.topology.takeover_places.get(failed, forbidden),
-        phrase("forbidden-takeover", source=source, broker=broker, filter=topic.name),
+        phrase("forbidden-takeover", source=source, broker=broker, filter=requirement.label),
         help="move the clients to another broker",
         witness=Witness(source=source, destination=broker),
-        affected=Affected((topic.name,), 1),
+        affected=Affected((requirement.label,), 1),
         related=(RelatedDraft(forbidden, "forbidden here"),) if failed in relay.topology.takeover_places else (),
         label=f"the publishers move to `{broker}`",
-        data={"broker": broker, "source": source, "filter": topic.name},
+        data={"broker": broker, "source": source, "filter": requirement.label},
     )
 
 
@@ -366,8 +372,9 @@ def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Dr
     arcs = [relay.arcs[step.arc] for step in trip.path]
     time, on_links = path_time(relay, trip.source, arcs), sum(exact_time(arc.latency_ms) for arc in arcs)
     budget, total = written_time(time_limit(relay, topic) or 0), written_time(time)
-    route = {"topic": topic.name, "source": relay.names[trip.source], "destination": relay.names[trip.broker]}
-    data = {"topic": topic.name, "allowed_ms": budget, "takes_ms": total}
+    key = trip.requirement.label
+    route = {"topic": key, "source": relay.names[trip.source], "destination": relay.names[trip.broker]}
+    data = {"topic": key, "allowed_ms": budget, "takes_ms": total}
     if topic.normal_latency_ms is None or relay.has_failure:
         message = phrase("latency-budget", **route, budget=budget, total=total)
     else:
@@ -380,7 +387,7 @@ def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Dr
         message,
         help=f"allow more time or shorten the path: {shares}",
         witness=_witness(relay, trip),
-        affected=Affected((topic.name,), slow_routes[topic.name]),
+        affected=Affected((key,), slow_routes[topic.name]),
         related=picked_addresses(relay, (step.arc for step in trip.path)),
         steps=_steps(relay, trip),
         label="exceeded",
@@ -400,9 +407,9 @@ def _late(verdict: DeliveryVerdict, trip: Trip) -> Draft:
         phrase("too-many-links", topic=text, source=source, broker=broker, hops=counted(hops, "hop"), limit=limit),
         help=f"add a shorter path, or raise `max_hops` to {hops}",
         witness=_witness(relay, trip),
-        affected=Affected((topic.name,), pairs),
+        affected=Affected((trip.requirement.label,), pairs),
         related=picked_addresses(relay, (step.arc for step in trip.path)),
         steps=_steps(relay, trip),
         label=f"at most {counted(limit, 'hop')}",
-        data={"topic": topic.name, "broker": broker, "source": source, "hops": hops, "max_hops": limit},
+        data={"topic": trip.requirement.label, "broker": broker, "source": source, "hops": hops, "max_hops": limit},
     )

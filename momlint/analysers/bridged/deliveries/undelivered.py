@@ -1,7 +1,7 @@
-"""Finds the messages that do not reach a subscription, and the changes that would deliver them.
+"""Finds the subscriptions that receive no message at all, and the changes that would deliver one.
 
-A `Need` is a subscription, and an origin is a publishing broker. If publications are declared, each matching one must
-arrive. If any broker may publish any topic, a subscription requires messages from at least one of them.
+A `Need` is a subscription, and an origin is a publishing broker. If any broker may publish any topic, a subscription
+requires messages from at least one of them. Declared publications are requirements instead (see `delivery`).
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import islice
 
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.deliveries.diverted import diverted
@@ -18,19 +17,15 @@ from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, Too
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.propagation.class_index import ClassIndex
-from momlint.analysers.bridged.propagation.coverage import PublicationCoverage, members_of
 from momlint.analysers.bridged.propagation.last_hop import LastHop
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
-from momlint.analysers.bridged.propagation.owed_topics import OwedTopics
-from momlint.analysers.bridged.search.classes import Classes
+from momlint.analysers.bridged.search.classes import Classes, Rewritten
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.base.errors import ReplayError
 
 #: The number of messages whose cause is searched for. The rest are reported at the subscription.
 MAX_CLASSES = 200
-#: In a reduced topology, the cause is searched for about this many pairs of a message and a subscription.
-_MAX_PAIRS = 20_000
 #: Up to this `Outcomes.size`, the unreduced search explains a missing delivery, because it compares all publishers.
 UNREDUCED_UP_TO = 150_000
 #: A message without a path ranks as if it needed this many changes.
@@ -60,46 +55,47 @@ class UndeliveredMessage:
 
 
 def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
-    """Yield the undelivered messages, ordered by subscription and then by publication.
+    """Yield a message for each subscription that receives none.
 
     Raises `ReplayError`, or `TooLarge` if a message may arrive after more rounds of a loop than the search followed.
     """
     relay = outcomes.relay
-    if all(need.required for need in relay.wanted) or not outcomes.origins:
+    if all(need.required for need in relay.wanted):
         return
-    # `lacking` holds the missing messages of each subscription, and `order` the order in which to explain them.
-    if outcomes.coverage is not None:
-        lacking = [*_from_coverage(outcomes, outcomes.coverage)]
-        order = [(message.source, message.topic) for messages in lacking for message in messages]
-    else:
-        needs, analysed = _unproved(outcomes)
-        lacking, index, owed = [], ClassIndex(analysed), OwedTopics(outcomes)
-        for need in needs:
-            if not need.required and (absent := _from_classes(outcomes, owed, need, index.candidates(need))):
-                lacking.append(absent)
-        order = [(analysed_class.topic_class.origin, analysed_class.topic_class.example) for analysed_class in analysed]
-        # A message may have another topic than the example of its class.
-        order += [(message.source, message.topic) for messages in lacking for message in messages]
+    if not relay.publishes_anything:
+        yield from _without_source(outcomes)
+        return
+    if not outcomes.origins:
+        return
+    # `lacking` holds the possible messages of each subscription, and `order` the order in which to explain them.
+    needs, analysed = _unproved(outcomes)
+    lacking, index = [], ClassIndex(analysed)
+    for need in needs:
+        if not need.required and (absent := _from_classes(outcomes, need, index.candidates(need))):
+            lacking.append(absent)
     if lacking and outcomes.stopped_at_loops:
         raise TooLarge
     if lacking and outcomes.reduction is not None and outcomes.size <= UNREDUCED_UP_TO:
         yield from missing(outcomes.unreduced)
         return
+    order = [(analysed_class.topic_class.origin, analysed_class.topic_class.example) for analysed_class in analysed]
     _add_changes(outcomes, lacking, order)
     for messages in lacking:
-        if messages[0].is_known:
-            yield from messages
-        else:
-            # Of the possible publishers, report the one that needs the fewest changes.
-            yield min(messages, key=lambda message: _NO_PATH_COST if message.changes is None else len(message.changes))
-    for number, source, topic, diversion, is_owed in diverted(outcomes, outcomes.cross_check):
-        yield UndeliveredMessage(source, topic, relay.wanted[number], None, is_owed, diversion=diversion)
+        # Of the possible publishers, report the one that needs the fewest changes.
+        yield min(messages, key=lambda message: _NO_PATH_COST if message.changes is None else len(message.changes))
+    for number, source, topic, diversion in diverted(outcomes, outcomes.cross_check):
+        yield UndeliveredMessage(source, topic, relay.wanted[number], None, is_known=False, diversion=diversion)
 
 
-def explain(outcomes: Outcomes, messages: Sequence[UndeliveredMessage]) -> None:
-    """Set the `changes` of each message that has no `diversion`. Raises `ReplayError` if one arrives."""
-    pathless = [message for message in messages if message.diversion is None]
-    _add_changes(outcomes, [pathless], [(message.source, message.topic) for message in pathless])
+def _without_source(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
+    """Yield the subscriptions to which no declared publisher must deliver anything."""
+    listed = outcomes.listed
+    for number, need in enumerate(outcomes.relay.wanted):
+        if need.required or number in listed.sources or _is_published_locally(outcomes, need):
+            continue
+        if outcomes.stopped_at_loops or listed.is_partial:
+            raise TooLarge
+        yield UndeliveredMessage(-1, (), need, None, is_known=False)
 
 
 def _add_changes(
@@ -151,8 +147,6 @@ def _is_published_locally(outcomes: Outcomes, need: Need) -> bool:
 def _unproved(outcomes: Outcomes) -> tuple[Sequence[Need], Sequence[AnalysedClass]]:
     """Return the subscriptions that may miss messages, and the classes that decide whether they do."""
     relay = outcomes.relay
-    if not relay.publishes_anything:
-        return relay.wanted, outcomes.unreduced.analysed
     needs = [need for need in relay.wanted if not _is_published_locally(outcomes, need)]
     if outcomes.reduction is None or not needs:
         return needs, outcomes.analysed
@@ -190,42 +184,15 @@ def _scope(relay: Relay) -> FilterIndex:
     return scope
 
 
-def _from_classes(
-    outcomes: Outcomes, owed: OwedTopics, need: Need, analysed: Sequence[AnalysedClass]
-) -> list[UndeliveredMessage]:
-    """Return the messages that miss a subscription, from the results for each topic class."""
-    is_known = not outcomes.relay.publishes_anything
-    served = _is_published_locally(outcomes, need)
+def _from_classes(outcomes: Outcomes, need: Need, analysed: Sequence[AnalysedClass]) -> list[UndeliveredMessage]:
+    """Return the matching messages of other brokers, unless one of them reaches a subscription."""
     absent = []
     for analysed_class in analysed:
-        origin = analysed_class.topic_class.origin
-        if origin == need.broker:
+        topic_class = analysed_class.topic_class
+        if topic_class.origin == need.broker:
             continue
         if outcomes.arrives(analysed_class, need):
-            if not is_known:
-                return []
-            served = True
-        if (topic := owed.missed(analysed_class, need)) is not None:
-            absent.append(UndeliveredMessage(origin, topic, need, None, is_known))
-    return absent if absent or served else [UndeliveredMessage(-1, (), need, None, is_known=False)]
-
-
-def _from_coverage(outcomes: Outcomes, coverage: PublicationCoverage) -> Iterator[list[UndeliveredMessage]]:
-    """Yield the messages that miss each subscription, from the results for a reduced topology."""
-    gaps = [gap for need_gaps in coverage.gaps.values() for gap in need_gaps]
-    kinds = len({(gap.origins, id(gap.examples)) for gap in gaps})
-    listed = max(1, min(_MAX_PAIRS // max(1, len(gaps)), MAX_CLASSES // max(1, kinds)))
-    for number, need in enumerate(outcomes.relay.wanted):
-        if need.required:
-            continue
-        absent: list[UndeliveredMessage] = []
-        for origins, examples in coverage.gaps.get(number, ()):
-            for source in islice(members_of(origins), listed):
-                topic = next(topic for senders, topic in examples if senders >> source & 1)
-                absent.append(UndeliveredMessage(source, topic, need, None))
-            # The last listed source stands for all those with a higher number.
-            absent[-1].others = origins & (-2 << absent[-1].source)
-        if absent:
-            yield sorted(absent, key=lambda message: outcomes.rank[message.source])
-        elif need not in coverage.served and not _is_published_locally(outcomes, need):
-            yield [UndeliveredMessage(-1, (), need, None, is_known=False)]
+            return []
+        if outcomes.classes.share(topic_class, Rewritten(), outcomes.relay.as_called(need, topic_class.origin).pattern):
+            absent.append(UndeliveredMessage(topic_class.origin, topic_class.example, need, None, is_known=False))
+    return absent or [UndeliveredMessage(-1, (), need, None, is_known=False)]

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import islice
 
-from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage
+from momlint.analysers.bridged.deliveries.delivery import Lost
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, whole
 from momlint.analysers.bridged.model.form import Need
 from momlint.analysers.bridged.model.prefixes import prefix_of
@@ -18,7 +18,7 @@ from momlint.findings import Draft, Witness
 _MOST = 100
 
 
-def unreceived_publications(outcomes: Outcomes, missing: Sequence[UndeliveredMessage]) -> Iterator[Draft]:
+def unreceived_publications(outcomes: Outcomes, lost: Sequence[Lost]) -> Iterator[Draft]:
     """Yield MOM201 for each publication that reaches no subscription, unless MOM803 reports one of its messages."""
     relay = outcomes.relay
     topology = relay.topology
@@ -30,7 +30,7 @@ def unreceived_publications(outcomes: Outcomes, missing: Sequence[UndeliveredMes
     entries = {interest.place for interest in topology.publications}
     needs = (need for need in relay.published if need.place in entries and not topology.brokers[need.broker].external)
     listeners = _Listeners(outcomes)
-    silent = (need for need in needs if not listeners.hear(need) and not _is_reported(outcomes, need, missing))
+    silent = (need for need in needs if not listeners.hear(need) and not _is_reported(outcomes, need, lost))
     for need in islice(silent, _MOST):
         if outcomes.stopped_at_loops:
             raise TooLarge  # A message may arrive after more rounds.
@@ -46,13 +46,10 @@ def unreceived_publications(outcomes: Outcomes, missing: Sequence[UndeliveredMes
         )
 
 
-def _is_reported(outcomes: Outcomes, need: Need, missing: Sequence[UndeliveredMessage]) -> bool:
+def _is_reported(outcomes: Outcomes, need: Need, lost: Sequence[Lost]) -> bool:
     assert need.pattern is not None
-    return any(
-        (message.source == need.broker or message.others >> need.broker & 1)
-        and outcomes.classes.sets.matches(whole(need.pattern), message.topic)
-        for message in missing
-    )
+    sets, published = outcomes.classes.sets, whole(need.pattern)
+    return any(loss.publishers >> need.broker & 1 and sets.matches(published, loss.topic) for loss in lost)
 
 
 class _Listeners:

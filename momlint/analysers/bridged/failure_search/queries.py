@@ -12,7 +12,6 @@ from momlint.analysers.bridged.failure_search.smt_tolerance import ToleranceQuer
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import FailureUnit, failover_targets_of, movable_brokers
-from momlint.analysers.bridged.propagation.coverage import Deliveries
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.model.topology.takeover import ROLES
 
@@ -38,19 +37,17 @@ class SuspectCriteria(NamedTuple):
     #: It violates one of these requirements in a way that the verdict of `normal` operation lacks.
     requirements: Sequence[Requirement] = ()
     normal: DeliveryVerdict | None = None
-    #: It interrupts one of these deliveries to subscriptions.
-    delivered: Deliveries | None = None
     #: It causes a loop or duplicate other than these.
     known: Faults | None = None
-    #: The units that need not fail.
-    spared: frozenset[FailureUnit] = frozenset()
-    #: Whether the leaves need not fail either.
+    #: Whether the leaves need not fail.
     spares_leaves: bool = True
+    #: Whether MOM510 counts as a violation.
+    with_cuts: bool = True
 
     def is_spared(self, outcomes: Outcomes, unit: FailureUnit) -> bool:
         """Return whether a unit need not fail. A leaf that nothing takes over only exempts its own clients."""
-        if self.delivered is not None or unit.kind != "broker" or not self.spares_leaves:
-            return unit in self.spared
+        if unit.kind != "broker" or not self.spares_leaves:
+            return False
         leaves, relay = outcomes.pruner.leaves, outcomes.relay
         return all(
             broker in leaves and next(failover_targets_of(relay, broker, role), None) is None

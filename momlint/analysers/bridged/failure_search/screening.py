@@ -1,7 +1,7 @@
 """Asks the solver which subjects any tolerated failure can affect. The search for suspects leaves out all others.
 
-A *subject* is a block of requirements, a large group of requirements with one outline, the deliveries to subscriptions,
-or the absence of new loops and duplicates. A subject is *at risk* if the solver finds a failure for it.
+A *subject* is a block of requirements, a large group of requirements with one outline, or the absence of new loops
+and duplicates. A subject is *at risk* if the solver finds a failure for it.
 
 A *task* asks about some subjects of one kind, in one share of the failures. One process runs one task for each kind.
 Workers run more and smaller tasks. The subjects at risk are the same, because they do not depend on the division.
@@ -44,7 +44,7 @@ MAX_BLOCKS = 32
 _SECONDS_PER_ARC = 20e-6
 
 T = TypeVar("T")
-SubjectKind: TypeAlias = Literal["alike", "requirements", "subscriptions", "faults"]
+SubjectKind: TypeAlias = Literal["alike", "requirements", "faults"]
 
 
 class ScreeningTask(NamedTuple):
@@ -129,8 +129,6 @@ class Screening:
             "alike": [[first] for first in self._groups],
             "requirements": _divided(self._others, MAX_BLOCKS),
         }
-        if self._criteria.delivered is not None:
-            subjects_by_kind["subscriptions"] = [()]
         if self._may_add_faults:
             subjects_by_kind["faults"] = [()]
         tasks = []
@@ -175,15 +173,11 @@ class Screening:
             return Risks()
         if task.kind == "faults":
             return Risks({task.kind} if self._may_have_faults(task, model) else set())
-        goals = Goals(Graphs(model))
-        if criteria.delivered is not None and task.kind == "subscriptions":
-            goals.add_subscriptions(criteria.delivered)
-        elif criteria.normal is not None:
+        goals = Goals(Graphs(model), with_cuts=criteria.with_cuts)
+        if criteria.normal is not None:
             goals.add_requirements(requirements, criteria.normal)
         needs = dict.fromkeys(goals.names.values(), ALWAYS)
         session = self._open(task, ToleranceQuery(model, merged(goals.deliveries), goals=needs, faults_need=NEVER))
-        if task.kind == "subscriptions":
-            return Risks(set() if session.find() is None else {task.kind})
         subject_of = {
             criteria.requirements[position].topic.name: subject for subject in task.subjects for position in subject
         }

@@ -1,6 +1,6 @@
 """Encodes the violations that a tolerated failure can cause, as the goals of one solver query.
 
-A goal is one possible violation of a requirement or subscription. Each topic class becomes a graph of hops over the
+A goal is one possible violation of a requirement. Each topic class becomes a graph of hops over the
 union of all failures, in which each node has the condition under which it works (see `smt_failures` and `smt_graphs`).
 A goal holds if a message misses a subscriber in that graph, arrives too late or reaches a forbidden target.
 
@@ -17,19 +17,19 @@ from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.deliveries.kept_copies import may_keep_long_copy
 from momlint.analysers.bridged.failure_search.smt_clients import PlacedEnds, placed_ends
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, Condition
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs, Unrolled, without_visited_sets
 from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DeliveryQuery, GoalRoutes
-from momlint.analysers.bridged.failure_search.smt_unprotected import LinkChain, Protection, protection_of
-from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, TooLarge, whole
+from momlint.analysers.bridged.failure_search.smt_unprotected import CoreLinks, LinkChain, Protection, protection_of
+from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import exact_time
 from momlint.analysers.bridged.model.end_nodes import EndNodes
 from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.propagation.coverage import Deliveries
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
-from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
+from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
 from momlint.analysers.bridged.search.following import Followed, Follower
 from momlint.analysers.bridged.search.known_prefixes import certain_steps, covers
 from momlint.analysers.bridged.solver.smt_flow import Nodes, Place, time_budget
@@ -61,6 +61,8 @@ def violations_of(verdict: DeliveryVerdict) -> Violations:
     """Return the violations in the verdict of a tolerated failure."""
     routes_by_code: dict[str, Iterable[tuple[str, object]]] = {
         "MOM502": (*verdict.undelivered, *(key[:2] for key in verdict.stopped)),
+        # The solver does not tell a cut route from one that is lost over a chain of links.
+        "MOM510": (*verdict.cut_beyond, *verdict.undelivered),
         "MOM601": verdict.too_slow,
         "MOM602": verdict.too_far,
         "MOM819": verdict.leaked,
@@ -77,9 +79,13 @@ class _Target(NamedTuple):
 
 
 class Goals:
-    """Collects the graphs and the goals of a query. `needs` holds the condition of each goal that has no routes."""
+    """Collects the graphs and the goals of a query. `needs` holds the condition of each goal that has no routes.
 
-    def __init__(self, graphs: Graphs) -> None:
+    It has the goals of MOM510 only `with_cuts`.
+    """
+
+    def __init__(self, graphs: Graphs, *, with_cuts: bool) -> None:
+        self._with_cuts = with_cuts
         self.names: dict[ViolationGoal, str] = {}
         self.deliveries: list[DeliveryQuery] = []
         self.needs: dict[str, Condition] = {}
@@ -158,7 +164,8 @@ class Goals:
         requirement, union = clients.requirement, self._union
         topic = requirement.topic
         # This graph needs the name on arrival. It cannot decide budgets, forbidden targets or demand.
-        if topic.arrives_as is None or _has_budget(requirement) or requirement.forbids or union.has_demand_links:
+        has_name = topic.arrives_as is not None or requirement.subscription is not None
+        if not has_name or _has_budget(requirement) or requirement.forbids or union.has_demand_links:
             raise TooLarge
         if any(guard.once for guard in union.guards) or not all(end.is_broker for end in requirement.subscribers):
             raise TooLarge
@@ -189,57 +196,6 @@ class Goals:
                         goal = ViolationGoal("MOM819", requirement.topic.name, (publisher, server))
                         self.needs[self._name(goal)] = condition
 
-    def add_subscriptions(self, delivered: Deliveries) -> None:
-        """Add the loss of a message that a declared subscription gets in normal operation. Raises `TooLarge`."""
-        model, union = self._model, self._union
-        subscriptions = [
-            (union.as_called(union.wanted[number], server)._replace(broker=server), condition, number)
-            for number, sources in delivered.items()
-            for server, condition in model.servers(union.wanted[number].broker, "subscribers").items()
-            if sources
-        ]
-        relay = replace(union, wanted=tuple(need for need, _, _ in subscriptions))
-        classes = Classes(relay, BoundedScope(relay))
-        served = {sources: bit_set(model.served(members_of(sources))) for sources in set(delivered.values())}
-        publishers: dict[tuple[Pattern, str], dict[int, list[Condition]]] = defaultdict(lambda: defaultdict(list))
-        declared_at: dict[Pattern, int] = defaultdict(int)
-        for need in relay.published:
-            for server, condition in model.servers(need.broker, "publishers").items():
-                if (pattern := relay.as_called(need, server).pattern) is not None:
-                    publishers[pattern, relay.topology.brokers[server].prefix][server].append(condition)
-                    declared_at[pattern] |= 1 << need.broker
-        for (pattern, _), reasons in publishers.items():
-            starts = {(broker, _UNCHANGED): model.conditions.some(conditions) for broker, conditions in reasons.items()}
-            origins = [*reasons]
-            protected = model.served(set(members_of(declared_at[pattern])) - self._unprotected)
-            for topic_class in classes.split(-1, [Constrained((whole(pattern),), ())], _always(origins)):
-                unrolled = self._unrolled(topic_class, starts)
-                places: dict[int, list[Place]] = defaultdict(list)
-                for place in unrolled.nodes:
-                    places[place[0]].append(place)
-                is_exact = not (unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
-                targets: dict[ViolationGoal, list[_Target]] = defaultdict(list)
-                receivers: dict[ViolationGoal, list[tuple[int, Condition]]] = defaultdict(list)
-                for need, condition, number in subscriptions:
-                    meeting = [place for place in places[need.broker] if classes.meets(topic_class, place[1], need)]
-                    share = classes.share(topic_class, _UNCHANGED, relay.as_called(need, origins[0]).pattern)
-                    # A link may rename the class so that it matches.
-                    if share is False and not (meeting and need.is_listed):
-                        continue
-                    # The subscription is owed the class if it has the same filter, and every publisher delivers.
-                    delivering = delivered[number] | 1 << union.wanted[number].broker
-                    is_owed = need.pattern is pattern and not (need.local or declared_at[pattern] & ~delivering)
-                    ignored = ~served[delivered[number]] | 1 << need.broker
-                    goal = ViolationGoal("MOM502", "", is_exact=is_exact and is_owed)
-                    targets[goal].append(_Target(condition, _nodes(unrolled, meeting), ignored))
-                    is_unprotected = union.wanted[number].broker in self._unprotected
-                    receivers[goal].append((need.broker, NEVER if is_unprotected else ALWAYS))
-                lost: tuple[GoalRoutes, ...] = ()
-                for goal, ends in receivers.items():
-                    lost += self._lost(goal, unrolled, targets[goal], Protection(protected, ends))
-                delivery = DeliveryQuery(unrolled.graph, lost)
-                self.deliveries.append(self._with_detours(delivery, unrolled))
-
     def _unrolled(self, topic_class: TopicClass, starts: Mapping[Place, Condition]) -> Unrolled:
         # The search of a class omits the publishers that do not forward it.
         silent = {place: () for place in starts if place not in topic_class.steps}
@@ -266,6 +222,8 @@ class Goals:
         counted = frozenset(node for node, hop in unrolled.hops.items() if union.is_hop(union.arcs[hop.step.arc]))
         if limit is None:
             return DeliveryQuery(unrolled.graph, lost)
+        if may_keep_long_copy(union, followed, limit, has_time_limit=requirement.topic.max_latency_ms is not None):
+            raise TooLarge  # The query does not know which copy a broker keeps.
         delaying = _beyond(unrolled, delaying, counted.__contains__, limit)
         late = self._routes(ViolationGoal("MOM602", key, is_exact=self._has_exact_paths(unrolled)), unrolled, delaying)
         return DeliveryQuery(unrolled.graph, lost, late=late, counted=counted, hops=limit)
@@ -385,11 +343,11 @@ class Goals:
         """Return the routes between protected brokers. Add queries of their own for the other routes."""
         if protection is None or not (self._unprotected and targets):
             return self._routes(goal, unrolled, targets)
-        every, unprotected = self._model.conditions.every, self._unprotected
+        every, some, unprotected = self._model.conditions.every, self._model.conditions.some, self._unprotected
         brokers = {origin: self._attached.get(origin, origin) for origin, _ in unrolled.starts}
         exposed = bit_set(origin for origin, broker in brokers.items() if broker in unprotected)
         # A route counts if both brokers are protected, if both serve protected clients, or if a chain joins them.
-        protected, adopted, chained = [], [], []
+        protected, adopted, chained, attached = [], [], [], []
         for target, (broker, has_protected) in zip(targets, protection.subscribers, strict=True):
             if broker in unprotected:
                 rest = target
@@ -400,12 +358,25 @@ class Goals:
                 adopted.append(rest)
             if exposed or broker in unprotected:
                 chained.append(rest._replace(is_there=every((target.is_there, self._chain.ends[broker]))))
+                is_attached = ALWAYS
+                if self._with_cuts and broker in unprotected:
+                    is_attached = some((has_protected, self._core_links.from_core(broker)))
+                attached.append(rest._replace(is_there=every((target.is_there, is_attached))))
         if chained:
             starts = {origin: self._chain.starts[broker] for origin, broker in brokers.items()}
             self._add_restricted(goal, unrolled, starts, chained)
             starts = {origin: protection.publishers.get(brokers[origin], NEVER) for origin in members_of(exposed)}
             self._add_restricted(goal, unrolled, starts, adopted)
+            if self._with_cuts:
+                # Any other lost route gets MOM510, unless one of its unprotected ends is cut off from the core.
+                for origin, has_protected in starts.items():
+                    starts[origin] = some((has_protected, self._core_links.to_core(brokers[origin])))
+                self._add_restricted(goal._replace(code="MOM510"), unrolled, starts, attached)
         return self._routes(goal, unrolled, protected)
+
+    @cached_property
+    def _core_links(self) -> CoreLinks:
+        return CoreLinks(self._model)
 
     @cached_property
     def _chain(self) -> LinkChain:
@@ -464,11 +435,6 @@ def _longest_paths(graph: ConditionalGraph, length_of: Callable[[int], int], tar
             length = max(onward, default=0) + sum(map(length_of, component))
             lengths.update(dict.fromkeys(component, length))
     return lengths
-
-
-def _always(origins: list[int]) -> Callable[[object], list[int]]:
-    """Return a function that names the same origins for every prefix."""
-    return lambda _: origins
 
 
 def _nodes(unrolled: Unrolled, places: Iterable[Place]) -> Nodes:

@@ -218,7 +218,7 @@ class Graphs:
         publishers: dict[Pattern | None, dict[int, list[Condition]]] = defaultdict(lambda: defaultdict(list))
         for need in relay.published:
             for server, condition in model.servers(need.broker, "publishers").items():
-                if not relay.topology.brokers[server].external:
+                if relay.may_publish(server):
                     publishers[relay.as_called(need, server).pattern][server].append(condition)
         forwarders = PrefixIndex()
         filters = ((arc.tail, prefix_of(entry.pattern)) for arc in relay.arcs for entry in arc.entries)

@@ -1,17 +1,20 @@
-"""Encodes ``failures.unprotected``: a route with an unprotected end counts only while a chain of links joins its ends.
+"""Encodes ``failures.unprotected`` (see `momlint.analysers.unprotected`) over the union of all failures.
 
-The solver chooses that chain itself, over the union of all failures (see `smt_failures`).
+A lost route with an unprotected end gets MOM502 while a chain of links joins its ends, which the solver chooses itself.
+Otherwise it gets MOM510 while links join each such end to the core.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import NamedTuple
 
 from momlint.analysers.bridged.failure_search.smt_clients import PlacedEnds
-from momlint.analysers.bridged.failure_search.smt_failures import NEVER, Condition, FailureModel, negated
+from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, Condition, FailureModel, negated
 from momlint.analysers.bridged.model.form import Arc
+from momlint.base.components import connected
 
 
 class Protection(NamedTuple):
@@ -64,6 +67,51 @@ class LinkChain:
             clauses += [(negated(earlier), so_far), (negated(variable), so_far)]
             earlier = so_far
         return earlier
+
+
+class CoreLinks:
+    """The conditions under which a chain of working links joins an unprotected broker to the core."""
+
+    def __init__(self, model: FailureModel) -> None:
+        self._model = model
+        topology = model.relay.topology
+        self._core = {number for number, broker in enumerate(topology.brokers) if broker.transit} - topology.unprotected
+
+    def to_core(self, broker: int) -> Condition:
+        """Return the condition that the messages of a broker have a way to the core."""
+        return self._outward.get(broker, NEVER)
+
+    def from_core(self, broker: int) -> Condition:
+        """Return the condition that messages of the core have a way to a broker."""
+        return self._inward.get(broker, NEVER)
+
+    @cached_property
+    def _outward(self) -> dict[int, Condition]:
+        return self._joined([(arc.tail, arc.head) for arc in self._model.union.arcs])
+
+    @cached_property
+    def _inward(self) -> dict[int, Condition]:
+        return self._joined([(arc.head, arc.tail) for arc in self._model.union.arcs])
+
+    def _joined(self, ends: Sequence[tuple[int, int]]) -> dict[int, Condition]:
+        """Return the condition for each broker outside the core. `ends` has the near and the far end of each arc."""
+        model, conditions = self._model, self._model.conditions
+        arcs_at: dict[int, list[tuple[int, int]]] = defaultdict(list)
+        for number, (near, far) in enumerate(ends):
+            if near not in self._core:
+                arcs_at[near].append((number, far))
+        joined: dict[int, Condition] = dict.fromkeys(self._core, ALWAYS)
+        outside = [(near, far) for near, far in ends if near in arcs_at and far in arcs_at]
+        for island in connected(arcs_at, outside):
+            # Each round allows one more link. A chain passes only brokers that have two neighbours.
+            passable = [broker for broker in island if len({far for _, far in arcs_at[broker]}) > 1]
+            for _ in range(min(len(island), len(passable) + 2)):
+                for broker in island:
+                    ways = (
+                        conditions.every((model.in_use(arc), joined.get(far, NEVER))) for arc, far in arcs_at[broker]
+                    )
+                    joined[broker] = conditions.some(ways)
+        return joined
 
 
 class Surroundings:

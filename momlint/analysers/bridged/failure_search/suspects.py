@@ -36,6 +36,8 @@ from momlint.base.phrasing import phrase
 
 #: By default, the graph engine searches each failure if there are at most this many.
 FEW_FAILURES = 12
+#: The rules whose finding about a failure also covers its combinations.
+LOSS_CODES = "MOM502", "MOM510"
 
 
 def are_few(outcomes: Outcomes) -> bool:
@@ -67,8 +69,8 @@ class Suspects:
         self._yielded: list[Scenario] = []
         self._query: ToleranceQuery | None = None
         self._search: FailureSearch | None = None
-        #: The variable that says that a finding about a lost message may name the failure.
-        self._is_reportable = ""
+        #: For MOM502 and MOM510, the variable that says that such a finding may name the failure.
+        self._is_reportable = dict.fromkeys(LOSS_CODES, "")
 
     @property
     def is_deciding(self) -> bool:
@@ -145,8 +147,7 @@ class Suspects:
             is_decided = goal.key not in undecided and goal.key not in overdue
             if goal.is_exact and is_decided and not goal.is_among(violations):
                 failure = f"{scenario.words} {scenario.verb}"
-                subject = f"`{goal.key}`" if goal.key else "a subscription"
-                raise ReplayError(f"the graph and SMT engines disagree about {subject} when {failure}")
+                raise ReplayError(f"the graph and SMT engines disagree about `{goal.key}` when {failure}")
 
     def is_shown(self, goal: ViolationGoal, violations: Violations) -> bool:
         """Return whether the latest suspect, which has some `violations`, reaches a goal in any solver model."""
@@ -171,13 +172,13 @@ class Suspects:
         if self._query is not None:
             self._require(faults.facts(self._query))
 
-    def stop_reporting(self, failed: Iterable[FailureUnit] | None) -> None:
-        """Stop looking for lost messages in the failures that include one of some units. None stands for all."""
+    def stop_reporting(self, code: str, failed: Iterable[FailureUnit] | None) -> None:
+        """Stop looking for one of `LOSS_CODES` in the failures that include one of some units. None stands for all."""
         if failed is None:
-            self._require([No(self._is_reportable)])
+            self._require([No(self._is_reportable[code])])
         elif self._query is not None:
             variables = self._query.model.variables
-            self._require(Some((No(self._is_reportable), No(variables[unit]))) for unit in failed)
+            self._require(Some((No(self._is_reportable[code]), No(variables[unit]))) for unit in failed)
 
     def _require(self, formulas: Iterable[Formula]) -> None:
         if self._search is not None and (new := [formula for formula in formulas if formula not in self._required]):
@@ -195,7 +196,7 @@ class Suspects:
         risks = Screening(outcomes, question._replace(requirements=requirements), model).risks(self._spread)
         at_risk = [requirements[position] for position in sorted(risks.requirements)]
         at_risk = [entry for entry in at_risk if entry.topic.name not in overdue]
-        goals = Goals(Graphs(model))
+        goals = Goals(Graphs(model), with_cuts=question.with_cuts)
         goals.add_takeovers(requirements)
         if "faults" not in risks.kinds:
             self.open_keys = {entry.topic.name for entry in at_risk} | {goal.key for goal in goals.names}
@@ -203,8 +204,6 @@ class Suspects:
             raise TooLarge
         if at_risk and question.normal is not None:
             goals.add_requirements(at_risk, question.normal)
-        if question.delivered is not None and "subscriptions" in risks.kinds:
-            goals.add_subscriptions(question.delivered)
         query = self._with_goals(model, goals, has_faults="faults" in risks.kinds)
         outcomes.applied["tolerance queries"] += 1
         return query
@@ -212,7 +211,9 @@ class Suspects:
     def _with_goals(self, model: FailureModel, goals: Goals, *, has_faults: bool) -> ToleranceQuery:
         """Return the query for some goals, and for new loops and duplicates if a failure may have them."""
         conditions = model.conditions
-        self._names, self._is_reportable = goals.names, conditions.variable()
+        self._names, self._is_reportable = goals.names, {code: conditions.variable() for code in LOSS_CODES}
+        may_lose = self._is_reportable["MOM502"]
+        is_searched = {"MOM502": may_lose, "MOM510": conditions.every(self._is_reportable.values())}
         query = ToleranceQuery(model, merged(goals.deliveries), faults_need=NEVER)
         moves = moves_anything(model) if self._question.known is not None and (goals.names or has_faults) else NEVER
         if has_faults:
@@ -220,8 +221,6 @@ class Suspects:
             query.faults_need = conditions.every((moves, model.first_picks))
             self._outcomes.applied["failures between ports"] += not refine_faults(query)
         for goal, name in goals.names.items():
-            is_searched = (
-                self._is_reportable if goal.code == "MOM502" else conditions.some((self._is_reportable, moves))
-            )
-            query.goals[name] = conditions.every((is_searched, goals.needs.get(name, ALWAYS)))
+            needs = is_searched.get(goal.code) or conditions.some((may_lose, moves))
+            query.goals[name] = conditions.every((needs, goals.needs.get(name, ALWAYS)))
         return query

@@ -11,13 +11,13 @@ of sources and sets of subscriptions are integers with one bit per member.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import TopicFamily, broker_channels, families_of
-from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage, bit_set, members_of
+from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage
+from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 
 
 class Loss(NamedTuple):
@@ -63,12 +63,6 @@ def loss_of(
             remaining &= ~alike[firsts[-1][1]]
     firsts.sort()
     return Loss(firsts[0], pairs, [number for _, number in firsts]) if pairs else None
-
-
-def without_cut_off(relay: Relay, lost: Deliveries, exemptions: ScenarioExemptions) -> Deliveries:
-    """Remove the interrupted deliveries that ``failures.unprotected`` exempts."""
-    wanted = relay.wanted
-    return {number: sources & ~exemptions.cut_off(sources, wanted[number].broker) for number, sources in lost.items()}
 
 
 class TreeBranches:
@@ -127,7 +121,7 @@ class TreeBranches:
         """Return whether `loss` applies to a unit."""
         return unit not in self._searched
 
-    def loss(self, unit: str | int, exemptions: ScenarioExemptions | None = None) -> Loss | None:
+    def loss(self, unit: str | int, counted: Callable[[Deliveries], Deliveries] | None = None) -> Loss | None:
         """Return what the failure of a unit interrupts, or None if it interrupts nothing."""
         down = [unit] if isinstance(unit, int) else []
         roots = self._children[unit] if isinstance(unit, int) else self._below[unit]
@@ -140,32 +134,32 @@ class TreeBranches:
         for branch in branches:
             elsewhere = ~bit_set(number for broker in branch + down for number in self._needs[broker])
             leaving += [(broker, self._targets[broker] & elsewhere) for broker in branch]
-        return self._loss_of(entering, leaving, exemptions)
+        return self._loss_of(entering, leaving, counted)
 
     def summarise(
-        self, by_need: Deliveries, by_source: dict[int, int], exemptions: ScenarioExemptions | None = None
+        self, by_need: Deliveries, by_source: dict[int, int], counted: Callable[[Deliveries], Deliveries] | None = None
     ) -> Loss | None:
         """Summarise the result of `Outages.lost`. Count each delivery of normal operation at most once."""
         leaving = []
         for source, numbers in by_source.items():
-            counted = {number for number, sources in by_need.items() if sources >> source & 1}
-            leaving.append((source, numbers & self._targets[source] & ~bit_set(counted.union(self._needs[source]))))
-        return self._loss_of(by_need.items(), leaving, exemptions)
+            listed = {number for number, sources in by_need.items() if sources >> source & 1}
+            leaving.append((source, numbers & self._targets[source] & ~bit_set(listed.union(self._needs[source]))))
+        return self._loss_of(by_need.items(), leaving, counted)
 
     def _loss_of(
         self,
         by_need: Iterable[tuple[int, int]],
         by_source: Iterable[tuple[int, int]],
-        exemptions: ScenarioExemptions | None,
+        counted: Callable[[Deliveries], Deliveries] | None,
     ) -> Loss | None:
-        """Like `loss_of`, but without the deliveries that ``failures.unprotected`` exempts."""
-        if exemptions is None:
+        """Like `loss_of`, but with only the `counted` deliveries."""
+        if counted is None:
             return loss_of(by_need, by_source, self._alike)
         lost: Deliveries = defaultdict(int, by_need)
         for source, numbers in by_source:
             for number in members_of(numbers):
                 lost[number] |= 1 << source
-        return loss_of(without_cut_off(self._relay, lost, exemptions).items())
+        return loss_of(counted(lost).items())
 
     def _branch(self, root: int) -> list[int]:
         brokers = [root]

@@ -19,21 +19,24 @@ from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_goals import ViolationGoal, Violations, violations_of
-from momlint.analysers.bridged.failure_search.suspects import Suspects, are_few
+from momlint.analysers.bridged.failure_search.suspects import LOSS_CODES, Suspects, are_few
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import FaultPreview, ScenarioPreview, counting_apart
-from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
+from momlint.analysers.bridged.fault_tolerance.single_failures import NormalDeliveries, Shortcuts
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.finding_limits import is_at_limit
+from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import (
+    MAX_FAILURES,
     FailureUnit,
     Scenario,
     colours_of,
     is_tolerated,
     movable_brokers,
     tolerance_of,
+    tolerated,
 )
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
@@ -86,6 +89,8 @@ class Failures:
         self._survival = Survival(outcomes, self._pruner, verdict, reported, ledger)
         #: The failures of the colours that were checked without disconnecting a route.
         self._decided: set[object] = set()
+        #: The requirements that the search of the tolerated failures must decide.
+        self._open_requirements = self._survival.requirements
 
     @property
     def pending(self) -> Sequence[Scenario]:
@@ -201,12 +206,15 @@ class Failures:
         """Check the failures that ``tolerate`` covers. Like the other checks, return True when it finishes."""
         relay, survival = self._relay, self._survival
         self.drafts += survival.count_tolerated(with_subscriptions=True)
+        survival.undecided.clear()
+        if (shortcuts := self._shortcuts()) is not None:
+            self._single_failures(shortcuts)
+            self._open_requirements = []
         has_parallels = any(guard.once for guard in relay.guards)
         # A failure matters only if it can break a requirement, or move messages to another link or broker.
-        if not (survival.requirements or has_parallels or movable_brokers(relay) or relay.topology.takeover):
+        if not (self._open_requirements or has_parallels or movable_brokers(relay) or relay.topology.takeover):
             return True
-        survival.undecided.clear()
-        question = SuspectCriteria(survival.requirements, survival.normal, known=Faults(*self._failovers.reported))
+        question = SuspectCriteria(self._open_requirements, survival.normal, known=Faults(*self._failovers.reported))
         suspects = Suspects(self._outcomes, question, spread)
         try:
             self._search(suspects, spread)
@@ -216,33 +224,61 @@ class Failures:
             self._outcomes.cross_check.relies_on(Trusted.SELECTED_FAILURES, [Property.FAULT_TOLERANCE])
         return True
 
+    def _shortcuts(self) -> Shortcuts | None:
+        """Return the shortcuts if they spare a large topology the search of nearly all tolerated failures."""
+        outcomes, requirements = self._outcomes, self._survival.requirements
+        if not (requirements and outcomes.reduction and outcomes.whole) or are_few(outcomes):
+            return None
+        tolerate = self._relay.topology.tolerate or Tolerate()
+        if any(case.size > 1 for case in tolerate.cases) or not Shortcuts.cover(self._relay, requirements):
+            return None
+        shortcuts = Shortcuts(outcomes, NormalDeliveries(self._relay, requirements, self._survival.normal))
+        costly = (scenario for scenario in tolerated(self._relay) if not shortcuts.is_cheap(scenario))
+        return shortcuts if next(islice(costly, MAX_FAILURES, None), None) is None else None
+
+    def _single_failures(self, shortcuts: Shortcuts) -> None:
+        """Check the requirements after each tolerated failure, with a shortcut where there is one."""
+        survival = self._survival
+        self._outcomes.cross_check.graph_alone(Property.FAULT_TOLERANCE)
+        for scenario in tolerated(self._relay):
+            if shortcuts.decides(scenario):
+                drafts = shortcuts.findings(scenario)
+                for draft in drafts:
+                    survival.ledger.violate(draft.code, draft.affected.topics if draft.affected else ())
+            else:
+                drafts = survival.tolerating(scenario, survival.after_tolerated(scenario, survival.requirements))
+            self.drafts += drafts
+        if survival.undecided:
+            self._leave_undecided(phrase("tolerance-check"))
+            survival.undecided.clear()
+
     def _solver_agrees(self) -> bool:
         """Return whether the solver finds no failure that the search has missed. Raises `ReplayError`."""
         survival = self._survival
         # After a lost message, the search of a large topology leaves the other requirements undecided.
         if survival.undecided or (survival.prunes and any(draft.code == "MOM502" for draft in self.drafts)):
             return False
-        holding = []
+        holding, has_loss = [], any(draft.code == "MOM502" for draft in self.drafts)
         for requirement in survival.requirements:
+            if has_loss and requirement.entry is None:
+                continue  # The search has not decided each subscription.
             has_unknown_rights = any(reader.hop.readable is None for reader in requirement.readers)
             if not (requirement.topic.name in survival.ledger.violated or has_unknown_rights):
                 holding.append(requirement)
         known = Faults(*self._failovers.reported)
-        question = SuspectCriteria(holding, survival.normal, known=known, spares_leaves=False)
+        with_cuts = not any(draft.code in LOSS_CODES for draft in self.drafts)
+        question = SuspectCriteria(holding, survival.normal, known=known, spares_leaves=False, with_cuts=with_cuts)
         return Suspects(self._outcomes, question).are_ruled_out()
 
     def _search(self, suspects: Suspects, spread: ColourSpread | None) -> None:
         """Check the suspects in order, and then record the violations that the findings do not name."""
         relay, survival = self._relay, self._survival
         has_parallels, movable = any(guard.once for guard in relay.guards), movable_brokers(relay)
-        # `broken` holds the units that already have an MOM502 finding. Reporting ends after the first combination.
-        broken: set[FailureUnit] = set()
-        is_reporting = bool(survival.requirements)
+        losses, cuts = _Reporting(relay, "MOM502", suspects), _Reporting(relay, "MOM510", suspects)
         searched: set[tuple[FailureUnit, ...]] = set()
 
         def can_lose(scenario: Scenario) -> bool:
-            # One finding covers a failure and all its combinations.
-            return is_reporting and broken.isdisjoint(scenario.failed)
+            return bool(self._open_requirements) and losses.is_open(scenario)
 
         def is_needed(scenario: Scenario) -> bool:
             # Skip a scenario that can give no new finding, is already decided, or is covered by a smaller scenario.
@@ -257,17 +293,12 @@ class Failures:
             if len(searched) > MAX_FAILURES:
                 raise TooLarge
             drafts = self._check_suspect(scenario, preview, suspects)
-            self.drafts += [draft for draft in drafts if may_lose or draft.code != "MOM502"]
-            if may_lose and any(draft.code == "MOM502" for draft in drafts):
-                broken.update(scenario.failed)
-                is_reporting = len(scenario.failed) == 1 and not is_at_limit(relay, len(broken))
-                if len(scenario.failed) == 1 and not is_reporting:
-                    last = self.drafts.pop()
-                    self.drafts.append(replace(last, help=f"{last.help}; the search for such failures ends here"))
-                suspects.stop_reporting(scenario.failed if is_reporting else None)
+            if not may_lose:
+                drafts = [draft for draft in drafts if draft.code not in LOSS_CODES]
+            self.drafts += losses.filtered(cuts.filtered(drafts, scenario), scenario)
         if survival.undecided:
             self._leave_undecided(phrase("tolerance-check"))
-        if broken:
+        if losses.broken:
             record_tolerated(
                 self._outcomes,
                 survival,
@@ -340,9 +371,9 @@ class Failures:
     def _replay(self, scenario: Scenario) -> tuple[list[Draft], Violations]:
         """Check the requirements after a tolerated failure, and return the findings and the violations."""
         survival = self._survival
-        if not survival.requirements:
+        if not self._open_requirements:
             return [], Violations()
-        verdict = survival.after_tolerated(scenario, survival.requirements)
+        verdict = survival.after_tolerated(scenario, self._open_requirements)
         return survival.tolerating(scenario, verdict), violations_of(verdict)
 
     def _check_suspect(self, scenario: Scenario, preview: ScenarioPreview | None, suspects: Suspects) -> list[Draft]:
@@ -355,7 +386,7 @@ class Failures:
         suspects.confirm(scenario, violations, survival.undecided)
 
         def is_settled(goal: ViolationGoal) -> bool:
-            if goal.code == "MOM502":
+            if goal.code in LOSS_CODES:
                 return False
             return (goal.code, goal.subject, goal.key, None) in survival.causes or suspects.is_shown(goal, violations)
 
@@ -373,13 +404,45 @@ class Failures:
         return True
 
 
+class _Reporting:
+    """Limits the findings of one of `LOSS_CODES`: one for each single failure, and one for the first combination.
+
+    `broken` holds the units that have a finding. It also covers their combinations.
+    """
+
+    def __init__(self, relay: Relay, code: str, suspects: Suspects) -> None:
+        self.broken: set[FailureUnit] = set()
+        self._relay, self._code, self._suspects = relay, code, suspects
+        self._has_ended = False
+
+    def is_open(self, scenario: Scenario) -> bool:
+        """Return whether a failure may get a finding."""
+        return not self._has_ended and self.broken.isdisjoint(scenario.failed)
+
+    def filtered(self, drafts: list[Draft], scenario: Scenario) -> list[Draft]:
+        """Return the findings of a failure that are to be reported, and narrow the search."""
+        if not self.is_open(scenario):
+            return [draft for draft in drafts if draft.code != self._code]
+        last = max((number for number, draft in enumerate(drafts) if draft.code == self._code), default=None)
+        if last is None:
+            return drafts
+        self.broken.update(scenario.failed)
+        is_single = len(scenario.failed) == 1
+        self._has_ended = not is_single or is_at_limit(self._relay, len(self.broken))
+        self._suspects.stop_reporting(self._code, None if self._has_ended else scenario.failed)
+        if is_single and self._has_ended:
+            noted = replace(drafts[last], help=f"{drafts[last].help}; the search for such failures ends here")
+            return [*drafts[:last], noted, *drafts[last + 1 :]]
+        return drafts
+
+
 def record_tolerated(
     outcomes: Outcomes,
     survival: Survival,
     is_known: Callable[[Scenario], bool] | None = None,
     spread: ScreeningSpread | None = None,
 ) -> None:
-    """Record in the ledger which requirements the tolerated failures violate. This produces no findings.
+    """Record in the ledger which entries of ``topics`` the tolerated failures violate. This produces no findings.
 
     A requirement is skipped once it loses a message. `is_known` selects the failures that an earlier search with
     findings has recorded. After such a search, a large topology is searched again only if a solver is available.
@@ -388,14 +451,15 @@ def record_tolerated(
     limit = 0 if is_known and survival.prunes else MAX_FAILURES
 
     def surviving() -> list[Requirement]:
-        return [entry for entry in survival.requirements if not ledger.violates(entry.topic.name, "MOM502")]
+        of_entries = (requirement for requirement in survival.requirements if requirement.entry is not None)
+        return [requirement for requirement in of_entries if not ledger.violates(requirement.topic.name, "MOM502")]
 
     def is_settled(goal: ViolationGoal) -> bool:
         return ledger.violates(goal.key, "MOM502") or ledger.violates(goal.key, goal.code)
 
     if not surviving():
         return
-    suspects = Suspects(outcomes, SuspectCriteria(surviving(), survival.normal), spread)
+    suspects = Suspects(outcomes, SuspectCriteria(surviving(), survival.normal, with_cuts=False), spread)
     relevant = (scenario for scenario in suspects if not _is_leaf(scenario, outcomes.pruner))
     unknown = (scenario for scenario in relevant if is_known is None or not is_known(scenario))
     for number, scenario in enumerate(unknown):

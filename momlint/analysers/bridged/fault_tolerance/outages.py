@@ -17,7 +17,8 @@ from typing import TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.propagation.coverage import Deliveries, Expectation, PublicationCoverage, bit_set
+from momlint.analysers.bridged.propagation.coverage import Deliveries, Expectation, PublicationCoverage
+from momlint.analysers.bridged.search.arrivals import bit_set
 from momlint.analysers.bridged.search.graph import MAX_STATES, Guards, StateSearch
 from momlint.analysers.bridged.search.states import Group
 from momlint.analysers.bridged.search.topic_class import Rewritten

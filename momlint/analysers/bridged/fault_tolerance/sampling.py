@@ -13,6 +13,7 @@ from itertools import islice
 
 from momlint.analysers.bridged.choices.ways import TrafficEnds
 from momlint.analysers.bridged.matching.patterns import Tokens
+from momlint.analysers.bridged.model.delays import is_timed
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, forbidden_brokers
@@ -50,7 +51,7 @@ class Sampler:
             requirement.with_picks().publishers,
             [*_brokers(requirement._replace(publishers=())), *requirement.never],
             partial(self._sampled_ends, number, scenario) if has_twins else None,
-            requirement.topic.arrives_as is not None or any(client.queue for client in requirement.subscribers),
+            requirement.accepts_other_names,
         )
 
     def _sampled_ends(self, number: int, scenario: Scenario) -> tuple[list[int], list[int]]:
@@ -123,16 +124,15 @@ class Sampler:
         It has two brokers from each group of twins that the scenario changes alike, because one broker cannot be both
         ends of a route.
         """
-        requirement, language = self._requirements[number], self._relay.language
+        requirement = self._requirements[number]
         topic = requirement.topic
         if (number, publishing) not in self._twins:
-            text = topic.filter if publishing else topic.arrives_as or topic.filter
-            prefix: Tokens = prefix_of(language.filter(text)) if self._relay.topology.syntax != "kafka" else ()
+            prefix_at = partial(_prefix_at, self._relay, requirement, publishing=publishing)
             brokers = (
                 requirement.publishers if publishing else [subscriber.broker for subscriber in requirement.subscribers]
             )
             self._twins[number, publishing] = self._pruner.twins(
-                brokers, prefix, publishing=publishing, is_timed=topic.has_latency_budget
+                brokers, prefix_at, publishing=publishing, is_timed=is_timed(self._relay, topic)
             )
         # A failed broker cannot stand for others, and nor can a publisher that `never` exempts.
         exceptions = scenario.down.union(*(nodes for _, nodes in topic.never_hosted))
@@ -147,6 +147,14 @@ class Sampler:
                 change = self._pruner.changes(broker, scenario) if len(twins) > 1 else broker
                 alike[change].append(broker)
             yield from (broker for brokers in alike.values() for broker in brokers[:2])
+
+
+def _prefix_at(relay: Relay, requirement: Requirement, broker: int, *, publishing: bool) -> Tokens:
+    """Return a prefix of the topics that a broker publishes, or that satisfy it as a subscriber."""
+    if relay.topology.syntax == "kafka":
+        return relay.prefixes[broker]
+    arriving = None if publishing else requirement.arriving(relay, broker)
+    return prefix_of(arriving or requirement.published(relay, broker))
 
 
 def _brokers(requirement: Requirement) -> list[int]:

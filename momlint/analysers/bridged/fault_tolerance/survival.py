@@ -11,17 +11,16 @@ broker.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property, lru_cache
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
-from momlint.analysers.bridged.deliveries import reach, undelivered
+from momlint.analysers.bridged.deliveries import reach
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client, with_refusal
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
 from momlint.analysers.bridged.deliveries.picked_results import combined
 from momlint.analysers.bridged.deliveries.requirement_findings import forbidden_takeover, requirement_drafts
-from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage
 from momlint.analysers.bridged.fault_tolerance.exemptions import (
     Exempt,
     RequiredRoutes,
@@ -33,14 +32,14 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import (
     named_when_tolerated,
 )
 from momlint.analysers.bridged.fault_tolerance.failed_targets import has_failed_targets
-from momlint.analysers.bridged.fault_tolerance.indirect import IndirectDeliveries
-from momlint.analysers.bridged.fault_tolerance.resilience import delivered, interruption
+from momlint.analysers.bridged.fault_tolerance.interruptions import cut_beyond_uplink, interruption
+from momlint.analysers.bridged.fault_tolerance.open_subscriptions import OpenSubscriptions
+from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
-from momlint.analysers.bridged.fault_tolerance.unprotected import RequiredPublishers
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Need, Relay
-from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
-from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated, named, tolerance_of
+from momlint.analysers.bridged.model.requirements import Binding, Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated, named, split_nodes, tolerance_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
@@ -48,11 +47,13 @@ from momlint.analysers.bridged.solver.cross_check import OF_REQUIREMENTS
 from momlint.analysers.cut_scenarios import cut_colour
 from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance
 from momlint.analysers.ledger import Ledger
-from momlint.findings import Affected, Draft, Place
+from momlint.findings import Affected, Draft
 from momlint.findings.verdict import Trusted
 from momlint.model.topology.resolved_clients import ClientEnd
 
 Key = TypeVar("Key")
+#: The publishers of some routes, by the key of the requirement and the subscriber.
+_Routes: TypeAlias = dict[tuple[str, Subscriber], int]
 #: A topology whose `Outcomes.size` exceeds this is pruned for each scenario.
 PRUNE_FROM = 10_000
 #: Normal operation samples a requirement with more clients than this, if the sample has at most this share of them.
@@ -78,15 +79,16 @@ class Survival:
         #: Whether the last colour left no links between two brokers that serve a route. ``tolerate`` forbids that.
         self.has_disconnected = False
         self.undecided: list[str] = []
-        self._declared = [] if verdict is None else requirements_of(outcomes.relay)
-        self.requirements = [entry for entry in self._declared if entry.topic.name not in outcomes.skipped_keys]
+        listed = [] if verdict is None else outcomes.listed.required
+        self.requirements = [required for required in listed if required.entry not in outcomes.skipped_keys]
+        self._open_subscriptions = OpenSubscriptions(outcomes)
         self._outcomes = outcomes
         self._relay = outcomes.relay
         self._pruner = pruner
         #: The violations of normal operation.
         self.normal = verdict or DeliveryVerdict(outcomes.relay)
         #: The causes of the findings that are already reported.
-        self.causes = frozenset(map(_cause, reported))
+        self.causes = frozenset(_cause(draft) for draft in reported if not draft.warned)
         self._sampler = Sampler(outcomes.relay, pruner, self.requirements)
 
     def normally(self, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
@@ -150,19 +152,19 @@ class Survival:
 
     def in_colour(self, scenario: Scenario) -> list[Draft]:
         """Return the findings of a colour. Raises `TooLarge` or `ReplayError`."""
-        if not self.requirements and not self._subscriptions:
+        if not self.requirements and not self._subscription_routes:
             return []
-        exemptions = ScenarioExemptions(scenario)
-        routes = [*self._entry_routes, *self._subscription_routes]
+        connected = RequiredPublishers(scenario, self.requirements)
+        exemptions, routes = connected.exemptions, [*self._entry_routes, *self._subscription_routes]
         exempt = exemptions.count(routes)
         drafts = [
-            *requirement_drafts(self._colour_verdict(scenario, exemptions, exempt)),
+            *requirement_drafts(self._violations(scenario, self.requirements, connected)),
             *self._forbidden_takeovers(scenario),
         ]
-        if self._subscriptions:
+        if self._subscription_routes and self._relay.publishes_anything:
             after = self._outcomes.of(scenario.working)
             after.find_faults()
-            missed = [*self._missed_subscriptions(scenario, after, exemptions, exempt)]
+            missed = [*self._open_subscriptions.missed(scenario, after, exemptions, exempt)]
             self.ledger.violate("MOM803", entry_keys(message.need for message in missed))
             drafts += reach.report(after, missed)
         self._record_exempt(scenario, exempt)
@@ -171,7 +173,7 @@ class Survival:
             stranded = exemptions.stranded_ends(routes)
             if not has_failed_targets(self._relay.topology, scenario.colour, stranded):
                 drafts.append(empty_colour(scenario.colour, stranded))
-        # MOM502 reports a tolerated failure that cuts a route.
+        # MOM502 or MOM510 reports a tolerated failure that cuts a route.
         cuts = cut_routes(scenario, exempt, self._normal_exemptions) if exempt.cut else []
         if cuts and scenario.colour is not None and not is_tolerated(scenario):
             drafts.append(cut_colour(scenario.colour, cuts))
@@ -194,16 +196,9 @@ class Survival:
 
     def record_colour(self, scenario: Scenario) -> None:
         """Like `in_colour`, but only fill the ledger, and only for the requirements."""
-        exemptions = ScenarioExemptions(scenario)
-        exempt = exemptions.count(self._entry_routes)
-        self._colour_verdict(scenario, exemptions, exempt)
-        self._record_exempt(scenario, exempt)
-
-    def _colour_verdict(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> DeliveryVerdict:
-        def required(key: str, broker: int) -> int:
-            return exemptions.sources[broker] | exempt.moved.get((key, broker), 0)
-
-        return self._violations(scenario, self.requirements, required)
+        connected = RequiredPublishers(scenario, self.requirements)
+        self._violations(scenario, self.requirements, connected)
+        self._record_exempt(scenario, connected.exemptions.count(self._entry_routes))
 
     def _record_exempt(self, scenario: Scenario, exempt: Exempt) -> None:
         self.has_disconnected = exempt.routes.total() > exempt.stranded or bool(exempt.moved)
@@ -226,40 +221,52 @@ class Survival:
 
     def after_tolerated(self, scenario: Scenario, requirements: Sequence[Requirement]) -> DeliveryVerdict:
         """Record and return the new violations of some requirements after a tolerated failure."""
-        return self._violations(scenario, requirements, self._required_after(scenario))
-
-    def _required_after(self, tolerated: Scenario) -> RequiredPublishers | None:
-        """Return the argument `connected` of `check_requirements` for a tolerated failure."""
-        has_exemptions = self._relay.topology.unprotected and tolerated.failed
-        return RequiredPublishers(tolerated, self.requirements) if has_exemptions else None
+        return self._violations(scenario, requirements, RequiredPublishers.of(scenario, self.requirements))
 
     def tolerating(self, scenario: Scenario, verdict: DeliveryVerdict) -> list[Draft]:
         """Return the findings of `after_tolerated`."""
         others = requirement_drafts(replace(verdict, lost=[], stopped={}))
         clients = (replace(stopped_client(client), code="MOM502") for client in verdict.stopped.values())
         drafts = self._new([*others, *clients, *self._forbidden_takeovers(scenario)], scenario)
-        if interrupted := self._interrupted(scenario, verdict):
-            (name, subscriber), publishers = next(iter(interrupted.items()))
-            topics = tuple(dict.fromkeys(topic for topic, _ in interrupted))
-            affected = Affected(topics, sum(map(int.bit_count, interrupted.values())))
-            broker = scenario.relay.owners[subscriber.broker]
-            draft = interruption(
-                code="MOM502",
-                scenario=scenario,
-                source=next(members_of(publishers)),
-                broker=broker,
-                filter_=name,
-                affected=affected,
-            )
-            refusal = next((loss.refusal for loss in verdict.lost if loss.subscriber == subscriber), None)
-            drafts.append(draft if refusal is None else with_refusal(draft, refusal))
+        interrupted = self._interrupted(scenario, verdict.undelivered)
+        if interrupted:
+            drafts.append(self._interruption(scenario, verdict, interrupted))
+        interrupted_labels = {self._by_key[key].label for key, _ in interrupted}
+        for (key, subscriber), publishers in self._interrupted(scenario, verdict.cut_beyond).items():
+            if self._by_key[key].label not in interrupted_labels:
+                broker = scenario.relay.owners[subscriber.broker]
+                drafts.append(cut_beyond_uplink(scenario, next(members_of(publishers)), broker))
+                break
         return drafts
 
-    def _interrupted(self, scenario: Scenario, verdict: DeliveryVerdict) -> dict[tuple[str, Subscriber], int]:
+    def _interruption(self, scenario: Scenario, verdict: DeliveryVerdict, interrupted: _Routes) -> Draft:
+        """Return MOM502 for the first of some `interrupted` routes."""
+        (key, subscriber), publishers = next(iter(interrupted.items()))
+        # Several derived requirements may have the same route.
+        routes: dict[tuple[str, Subscriber], int] = defaultdict(int)
+        for (other_key, other_subscriber), others in interrupted.items():
+            routes[self._by_key[other_key].label, other_subscriber] |= others
+        topics = dict.fromkeys(filter(None, (self._by_key[other_key].entry for other_key, _ in interrupted)))
+        draft = interruption(
+            code="MOM502",
+            scenario=scenario,
+            source=next(members_of(publishers)),
+            broker=scenario.relay.owners[subscriber.broker],
+            filter_=self._by_key[key].label,
+            affected=Affected(tuple(topics), sum(map(int.bit_count, routes.values()))),
+        )
+        refusal = next((loss.refusal for loss in verdict.lost if loss.subscriber == subscriber), None)
+        return draft if refusal is None else with_refusal(draft, refusal)
+
+    @cached_property
+    def _by_key(self) -> dict[str, Requirement]:
+        return {requirement.topic.name: requirement for requirement in self.requirements}
+
+    def _interrupted(self, scenario: Scenario, undelivered: _Routes) -> _Routes:
         """Return the undelivered routes of a failure, without those that were broken before their ends moved."""
         broken_keys = {key for key, _ in self.normal.undelivered}
-        if not (broken_keys and scenario.moved.has_takeover):
-            return verdict.undelivered
+        if not (undelivered and broken_keys and scenario.moved.has_takeover):
+            return undelivered
         # For these requirements, `working` has the publishers that each subscriber had, with both at their new brokers.
         working: dict[str, dict[object, int]] = {}
         for requirement in self.requirements:
@@ -274,7 +281,7 @@ class Survival:
                     delivering = publishers & ~self.normal.undelivered.get((key, subscriber), 0)
                     working[key][moved.destination] |= _after_moves(delivering, scenario.moved.publishers)
         interrupted = {}
-        for (key, subscriber), publishers in verdict.undelivered.items():
+        for (key, subscriber), publishers in undelivered.items():
             new = publishers & working[key][subscriber.destination] if key in working else publishers
             if new:
                 interrupted[key, subscriber] = new
@@ -328,10 +335,10 @@ class Survival:
     @property
     def shared(self) -> set[str]:
         """Return the names of the cached results that needed queries, and that all scenarios share."""
-        return {"_expected", "_missed_normally", "_recomputed", "coverage"} & {*vars(self), *vars(self._outcomes)}
+        return {"missed_normally", "_recomputed"} & {*vars(self._open_subscriptions), *vars(self._outcomes)}
 
     def _violations(
-        self, scenario: Scenario, requirements: Sequence[Requirement], connected: Callable[[str, int], int] | None
+        self, scenario: Scenario, requirements: Sequence[Requirement], connected: RequiredPublishers | None
     ) -> DeliveryVerdict:
         """Record and return the verdict of a scenario, without the routes that fail alike in normal operation.
 
@@ -347,7 +354,7 @@ class Survival:
         scenario: Scenario,
         first: DeliveryVerdict,
         requirements: Sequence[Requirement],
-        connected: Callable[[str, int], int] | None,
+        connected: RequiredPublishers | None,
     ) -> DeliveryVerdict:
         """Add to the `first` verdict of a scenario the violations under other picks for its address choices."""
         ways = self._outcomes.ways
@@ -362,11 +369,11 @@ class Survival:
             return first
         if not ways.are_all(others):
             self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
-        lost = {key for key, _ in first.undelivered}
+        lost = {key for key, _ in (*first.undelivered, *first.cut_beyond)}
         verdicts = []
         for way in others:
             # The picks decide which unprotected brokers a tolerated failure cuts off.
-            required = connected.under(way) if isinstance(connected, RequiredPublishers) else connected
+            required = None if connected is None else connected.under(way)
             verdicts.append((way, self._check(replace(scenario, way=way), requirements, required, lost)))
         self.undecided[:] = dict.fromkeys(self.undecided)
         return combined(ways, [({}, first), *verdicts])
@@ -375,7 +382,7 @@ class Survival:
         self,
         scenario: Scenario,
         requirements: Sequence[Requirement],
-        connected: Callable[[str, int], int] | None,
+        connected: RequiredPublishers | None,
         unsampled: Collection[str] = (),
     ) -> DeliveryVerdict:
         """Return the new violations of a scenario under its own picks. The keys in `unsampled` are checked in full."""
@@ -392,7 +399,8 @@ class Survival:
                 with_filters=not self.prunes,
                 limits=self._outcomes.limits,
             )
-            return _without(verdict, self.normal)
+            verdict = _without(verdict, self.normal)
+            return verdict if connected is None else _with_cuts_apart(verdict, connected)
 
         if requirements and self.prunes:
             self._outcomes.applied["pruned scenarios"] += 1
@@ -422,7 +430,7 @@ class Survival:
         """Return the routes of the entries of ``topics``."""
         publisher_set = lru_cache(maxsize=1)(bit_set)  # consecutive entries often have the same publishers
         routes = []
-        for topic, _, subscribers, *_ in self._declared or requirements_of(self._relay):
+        for topic, _, subscribers, *_ in requirements_of(self._relay):
             routes.append(RequiredRoutes(topic.name, publisher_set(tuple(topic.named_publishers)), subscribers))
             for client in topic.clients_in("publishers"):
                 routes.append(RequiredRoutes(topic.name, 1 << client.broker, subscribers, from_client=True))
@@ -430,110 +438,24 @@ class Survival:
 
     @cached_property
     def _subscription_routes(self) -> list[RequiredRoutes]:
-        """Return the other routes to `_subscriptions`. One without a known publisher counts as one local route."""
-        relay, routes = self._relay, []
-        listed: dict[str | int, int] = defaultdict(int)
-        for entry in self._entry_routes:
-            listed[entry.owner] |= entry.publishers
-        for number in self._subscriptions:
-            need = relay.wanted[number]
-            if need.place.section != "topics" or need.name not in listed:
-                publishers = self._expected.get(number, 0) or 1 << need.broker
-            elif relay.topology.publications:
-                publishers = self._expected.get(number, 0) & ~listed[need.name]
-            else:
-                continue
-            routes.append(RequiredRoutes(number, publishers, (Subscriber(need.broker, need.place),)))
-        return routes
+        """Return the routes from the publishers that no entry lists for a subscription.
 
-    @cached_property
-    def _subscriptions(self) -> list[int]:
-        """Return the declared subscriptions that are not `requirements`."""
-        return [number for number, need in enumerate(self._relay.wanted) if not (need.local or need.required)]
-
-    @cached_property
-    def _expected(self) -> dict[int, int]:
-        """Return the declared publishers that reach each subscription in normal operation, if they are known."""
-        if self._relay.publishes_anything or not self._outcomes.whole:
-            return {}
-        return delivered(self._outcomes, self._indirect)
-
-    @cached_property
-    def _indirect(self) -> IndirectDeliveries:
-        return IndirectDeliveries(self._outcomes)
-
-    @cached_property
-    def _missed_normally(self) -> dict[tuple[Place, int], int]:
-        missed: dict[tuple[Place, int], int] = {}
-        for message in undelivered.missing(self._outcomes):
-            key = message.need.place, message.need.broker
-            # If the publisher is unknown, every broker counts.
-            publishers = (1 << message.source) | message.others if message.is_known else -1
-            missed[key] = missed.get(key, 0) | publishers
-        return missed
-
-    def _missing(self, scenario: Scenario, after: Outcomes) -> list[UndeliveredMessage]:
-        """Return the messages that miss a subscription in a colour, with one for each stopped indirect delivery."""
-        messages = [*undelivered.missing(after)]
-        reported: dict[Need, int] = defaultdict(int)
-        for message in messages:
-            reported[message.need] |= (1 << message.source) | message.others if message.is_known else -1
-        indirect = []
-        for number, _, server, topic, diversion in self._indirect.stopped(scenario, after.relay):
-            need = after.relay.wanted[number]
-            if not reported[need] >> server & 1:
-                reported[need] |= 1 << server
-                indirect.append(UndeliveredMessage(server, topic, need, None, diversion=diversion))
-        undelivered.explain(after, indirect)
-        return messages + indirect
-
-    def _missed_subscriptions(
-        self, scenario: Scenario, after: Outcomes, exemptions: ScenarioExemptions, exempt: Exempt
-    ) -> Iterator[UndeliveredMessage]:
-        """Yield the messages that miss a subscription in a colour, although their route is not exempt.
-
-        Add to `exempt` the subscriptions without a known publisher that the colour disconnects.
+        A subscription without such a publisher counts as one local route, unless it is a binding or part of an entry.
         """
-        numbers = {need: number for number, need in enumerate(scenario.relay.wanted)}
-        for message in self._missing(scenario, after):
-            need = message.need
-            if need.local or need.broker in scenario.down:
-                continue
-            number = numbers[need]
-            missed_normally = self._missed_normally.get((need.place, need.broker), 0)
-            if message.is_known:
-                required = exemptions.sources[need.broker]
-                required |= exempt.moved.get((number, need.broker), 0)
-                if need.place.section == "topics":
-                    required |= exempt.moved.get((need.name, need.broker), 0)
-                if publishers := required & ~missed_normally & (1 << message.source | message.others):
-                    source = next(members_of(publishers))
-                    changes = message.changes if source == message.source else None
-                    yield replace(message, source=source, changes=changes, others=publishers ^ 1 << source)
-                continue
-            original = self._relay.wanted[number]
-            if serving := self._serving(original):
-                cut_off, _ = exemptions.split(serving, Subscriber(original.broker, original.place))
-                if serving & ~cut_off & ~missed_normally:
-                    yield message
-                elif not self._expected.get(number) and serving == cut_off:
-                    exempt.routes[None] += 1
-                    exempt.listed.append((number, cut_off, Subscriber(original.broker, original.place)))
-                    working = cut_off & ~bit_set(scenario.down)
-                    exempt.cut.append((number, working, Subscriber(original.broker, original.place)))
-
-    def _serving(self, need: Need) -> int:
-        """Return the other brokers that serve a subscription in normal operation."""
-        outcomes = self._outcomes.unreduced
-        return bit_set(
-            {analysed.topic_class.origin for analysed in outcomes.analysed if outcomes.arrives(analysed, need)}
-            - {need.broker}
-        )
+        relay, sources, split = self._relay, self._outcomes.listed.sources, split_nodes(self._relay)
+        routes = []
+        for number, need in enumerate(relay.wanted):
+            local = 1 << need.broker
+            publishers = sources.get(number, 0) & (-1 if need.broker in split else ~local)
+            if publishers or not (need.local or need.required):
+                subscriber = (Binding if need.local else Subscriber)(need.broker, need.place)
+                routes.append(RequiredRoutes(number, publishers or local, (subscriber,)))
+        return routes
 
 
 def entry_keys(needs: Iterable[Need]) -> set[str]:
     """Return the keys of the entries of ``topics`` that declare any of some subscriptions."""
-    return {need.name for need in needs if need.place.section == "topics"}
+    return {need.entry for need in needs if need.entry is not None}
 
 
 def _after_moves(publishers: int, moves: Mapping[int, int | None]) -> int:
@@ -545,6 +467,24 @@ def _after_moves(publishers: int, moves: Mapping[int, int | None]) -> int:
 def _cause(draft: Draft) -> tuple[object, ...]:
     """Identify the cause of a finding. A pattern gives many subscribers one location."""
     return draft.code, draft.place, draft.data.get("filter"), draft.data.get("client")
+
+
+def _with_cuts_apart(verdict: DeliveryVerdict, connected: RequiredPublishers) -> DeliveryVerdict:
+    """Move the undelivered routes that get MOM510 to `cut_beyond`."""
+    undelivered, cut_beyond = {}, {}
+    for route, publishers in verdict.undelivered.items():
+        cut = publishers & connected.beyond_uplinks(route[0], route[1].broker)
+        if cut:
+            cut_beyond[route] = cut
+        if publishers != cut:
+            undelivered[route] = publishers ^ cut
+    if not cut_beyond:
+        return verdict
+    lost = []
+    for loss in verdict.lost:
+        if publishers := loss.publishers & undelivered.get((loss.requirement.topic.name, loss.subscriber), 0):
+            lost.append(loss._replace(publishers=publishers))
+    return replace(verdict, undelivered=undelivered, cut_beyond=cut_beyond, lost=lost)
 
 
 def _without(verdict: DeliveryVerdict, normal: DeliveryVerdict) -> DeliveryVerdict:

@@ -199,6 +199,14 @@ class TopicSets:
             return False
         return not any(self.matches(constraint, topic) for constraint in topics.outside)
 
+    def covers(self, wide: Pattern, narrow: Pattern) -> bool:
+        """Return whether a filter matches every topic of another. Raises `TooLarge`."""
+        return wide is narrow or self.example(Constrained((whole(narrow),), (whole(wide),))) is None
+
+    def overlap(self, first: Pattern, second: Pattern) -> bool:
+        """Return whether some topic matches two filters. Raises `TooLarge`."""
+        return self.example(Constrained((whole(first), whole(second)), ())) is not None
+
     def apart(self, first: Constraint, second: Constraint) -> bool:
         """Return whether two constraints have conflicting prefixes, so that no topic matches both."""
         return any(

@@ -126,7 +126,8 @@ class Need(NamedTuple):
 
     `name` is the filter as written, and a `pattern` of None matches all topics. `elsewhere` gives the pattern for each
     broker prefix. With `local`, local publishers satisfy the subscription if no publications are declared. If
-    `required`, it is a subscriber in ``topics`` whose delivery `momlint.analysers.bridged.deliveries.delivery` checks.
+    `required`, it is a subscriber of an entry of ``topics`` that has publishers. `entry` is the key of the entry that
+    lists its broker.
     """
 
     broker: int
@@ -136,11 +137,7 @@ class Need(NamedTuple):
     elsewhere: tuple[tuple[str, Pattern], ...] = ()
     local: bool = False
     required: bool = False
-
-    @property
-    def is_listed(self) -> bool:
-        """Return whether a subscription is an entry of ``subscriptions``, and not a binding or a part of ``topics``."""
-        return not (self.local or self.required) and self.place.section != "topics"
+    entry: str | None = None
 
 
 @dataclass(frozen=True)
@@ -228,6 +225,11 @@ class Relay:
         return [self.language.prefix(broker.prefix) for broker in self.topology.brokers]
 
     @cached_property
+    def has_several_prefixes(self) -> bool:
+        """Return whether two brokers add different prefixes."""
+        return len({broker.prefix for broker in self.topology.brokers}) > 1
+
+    @cached_property
     def owners(self) -> list[int]:
         """Return the real broker of each broker. It differs for those that only model an internal step."""
         brokers, homes = enumerate(self.topology.brokers), dict(self.homes)
@@ -287,6 +289,15 @@ class Relay:
     def publishes_anything(self) -> bool:
         """Return whether no publications are declared, so that every broker may publish every topic."""
         return bool(self.published) and all(need.pattern is None for need in self.published)
+
+    def may_publish(self, broker: int) -> bool:
+        """Return whether a broker's own messages are checked. An external broker's are, only if they are declared."""
+        return not (self.publishes_anything and self.topology.brokers[broker].external)
+
+    @cached_property
+    def origins(self) -> dict[int, None]:
+        """Return the brokers whose messages are checked, as an ordered set."""
+        return dict.fromkeys(filter(self.may_publish, self.published_at))
 
     def as_called(self, need: Need, broker: int) -> Need:
         """Return a subscription with its filter adjusted to a broker's topic prefix."""
@@ -500,19 +511,17 @@ def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tu
         others = tuple((prefix, read(prefix + name)) for prefix in prefixes) if len(prefixes) > 1 else ()
         return Need(broker, pattern, name, place, others)
 
-    topics, has_requirements = _declared_topics(topology), topology.has_requirements
+    topics = _declared_topics(topology)
     for topic in topics:
         read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
         for broker in topic.publishers:
             publication = need(broker, topic.filter, topic.place, read)
-            published.append(publication._replace(name=topic.name))
-        # The subscribers of a plain entry also expect the matching messages of `publications`.
-        required = has_requirements and bool(topic.publishers) and not (topic.is_plain and topology.publications)
+            published.append(publication._replace(name=topic.name, entry=topic.name))
         for broker, place in topic.subscriber_places():
-            new_need = need(
-                broker, topic.arrives_as or topic.filter, place, language.filter if topic.arrives_as else read
-            )
-            wanted.append(new_need._replace(name=topic.name, required=True) if required else new_need)
+            text = topic.arrives_as or topic.filter
+            new_need = need(broker, text, place, language.filter if topic.arrives_as else read)
+            name = topic.name if topic.publishers else text
+            wanted.append(new_need._replace(name=name, required=bool(topic.publishers), entry=topic.name))
         for queue in topic.queues:
             patterns = (language.filter(text, queue.inlet.syntax) for text, denies in queue.inlet.filters if not denies)
             wanted += [Need(queue.node, pattern, topic.name, queue.place, required=True) for pattern in patterns]

@@ -34,6 +34,15 @@ class Moves:
         """Return whether any clients move to another broker."""
         return any(target is not None for role in ROLES for target in self.of(role).values())
 
+    def homes_of(self, servers: int) -> int:
+        """Return the brokers whose publishers are at some `servers`. Both are integers with one bit per broker."""
+        homes = servers
+        for home, server in self.publishers.items():
+            homes &= ~(1 << home)
+            if server is not None and servers >> server & 1:
+                homes |= 1 << home
+        return homes
+
     def without_exempt(self) -> Moves:
         """Return the moves that have a target. The other clients stay where they are."""
         publishers, subscribers = (

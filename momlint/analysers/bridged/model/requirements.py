@@ -1,18 +1,21 @@
 """Converts the entries of ``topics`` into the requirements that the delivery check and the certificates read.
 
 A requirement names a topic filter, its publishers, the subscribers that must get it, and the brokers and clients that
-must ``never`` get it. Brokers are numbers in the `Relay`. The `moved` methods apply a failover.
+must ``never`` get it. `momlint.analysers.bridged.lowering` derives further ones.
+
+Brokers are numbers in the `Relay`. The `moved` methods apply a failover.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import Pattern, Tokens
+from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TopicSets, whole
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.moves import Moves
+from momlint.analysers.bridged.model.parts import TopicPart
 from momlint.findings import Place
 from momlint.model.topology.forbidden import ForbiddenBrokers
 from momlint.model.topology.resolved import QueueSubscriber, Topic
@@ -77,8 +80,21 @@ class Subscriber(NamedTuple):
         return None if other is None else Subscriber(other.node, self.place, other, client)
 
 
+class Binding(Subscriber):
+    """A ``local`` subscription. It is part of its broker's configuration, so a takeover does not move it."""
+
+    __slots__ = ()
+
+    def moved(self, moves: Mapping[int, int | None]) -> Subscriber | None:
+        """Return the subscriber, or None if its broker has failed."""
+        return self if moves.get(self.broker, self.broker) == self.broker else None
+
+
 class Requirement(NamedTuple):
-    """An entry of ``topics``, with the brokers at which its clients are."""
+    """An entry of ``topics`` or a derived requirement, with the brokers at which its clients are.
+
+    The name of its `topic` is a unique key.
+    """
 
     topic: Topic
     publishers: tuple[int, ...]
@@ -88,6 +104,23 @@ class Requirement(NamedTuple):
     readers: tuple[ClientEnd, ...] = ()
     #: The clients among the publishers.
     writers: tuple[ClientEnd, ...] = ()
+    #: In a derived requirement, these replace the filter and the ``arrives_as`` of `topic`.
+    publication: Need | None = None
+    subscription: Need | None = None
+    #: The topics that it concerns, unless they are all those of its filter.
+    part: TopicPart | None = None
+    #: The key of the entry, or the filter of the subscription, from which it is derived.
+    declared_as: str | None = None
+
+    @property
+    def label(self) -> str:
+        """Return the name that findings use."""
+        return self.declared_as or self.topic.name
+
+    @property
+    def entry(self) -> str | None:
+        """Return the key of the entry of ``topics`` for which its results count, or None for ``subscriptions``."""
+        return self.label if self.subscription is None else self.subscription.entry
 
     @property
     def has_clients(self) -> bool:
@@ -113,6 +146,11 @@ class Requirement(NamedTuple):
     def forbids(self) -> bool:
         """Return whether some broker or client must not get the topics."""
         return bool(self.never or self.readers)
+
+    @property
+    def accepts_other_names(self) -> bool:
+        """Return whether a topic may satisfy a subscriber under another name than it was published with."""
+        return bool(self.topic.arrives_as or self.subscription) or any(end.queue for end in self.subscribers)
 
     @property
     def stated_routes(self) -> int:
@@ -153,12 +191,52 @@ class Requirement(NamedTuple):
         )
 
     def published(self, relay: Relay, broker: int) -> Pattern:
-        """Return the pattern of the topics as `broker` calls them."""
+        """Return the pattern of the topics as `broker` calls them. See `topics` for the exact set."""
+        if self.publication is not None and (pattern := relay.as_called(self.publication, broker).pattern):
+            return pattern
         read = relay.language.filter if self.topic.is_filter else relay.language.topic
         return read(relay.topology.brokers[broker].prefix + self.topic.filter)
 
+    def topics(self, relay: Relay, broker: int) -> Sequence[Constrained]:
+        """Return disjoint sets of the topics, as a publishing broker calls them."""
+        published = self.published(relay, broker)
+        if self.part is None:
+            return [Constrained((whole(published),), ())]
+        if published is self.published(relay, self.part.broker):
+            return self.part.sets
+        return self.part.with_prefix_of(relay, broker, published)
+
+    def narrowed(self, relay: Relay, sets: TopicSets, condition: Constrained) -> Requirement | None:
+        """Return the requirement for the topics that meet a condition at its first publisher, or None if none does."""
+        first, kept, is_whole = self.publishers[0], [], True
+        for inside, outside in self.topics(relay, first):
+            overlapping = [other for other in condition.outside if sets.example(Constrained((*inside, other), outside))]
+            both = Constrained((*inside, *condition.inside), (*outside, *overlapping))
+            is_whole = is_whole and both == (inside, outside)
+            if sets.example(both) is not None:
+                kept.append(both)
+        if not kept:
+            return None
+        return self if is_whole else self._replace(part=TopicPart(first, tuple(kept)))
+
+    def within(self, relay: Relay, sets: TopicSets, need: Need) -> Requirement:
+        """Return the requirement for the topics that its filter has in common with an overlapping one."""
+        first = self.publishers[0]
+        own, other = self.published(relay, first), relay.as_called(need, first).pattern
+        if other is None or sets.covers(other, own):
+            return self
+        # A filter with its own syntax stays the same after a takeover, whereas the others get the target's prefix.
+        moves_alike = not relay.has_several_prefixes or (
+            need.elsewhere and (self.publication is None or self.publication.elsewhere)
+        )
+        if moves_alike and sets.covers(own, other):
+            return self._replace(publication=need)
+        return self._replace(part=TopicPart(first, (Constrained((whole(own), whole(other)), ()),)))
+
     def arriving(self, relay: Relay, broker: int) -> Pattern | None:
-        """Return the pattern of ``arrives_as`` at `broker`, or None if the requirement has none."""
+        """Return the filter that the topics must match at `broker`, or None if they must keep their names."""
+        if self.subscription is not None:
+            return relay.as_called(self.subscription, broker).pattern
         text = self.topic.arrives_as
         return None if text is None else relay.language.filter(relay.topology.brokers[broker].prefix + text)
 
@@ -179,6 +257,8 @@ class Requirement(NamedTuple):
 
     def needs(self, relay: Relay) -> Iterator[Need]:
         """Yield the subscriptions of the subscribers. They create demand on the links that forward only on demand."""
+        if self.subscription is not None:
+            return  # The topology already has these subscriptions.
         for broker, place, queue, _ in self.with_picks().subscribers:
             if queue is None:
                 patterns = [self.arriving(relay, broker) or self.published(relay, broker)]

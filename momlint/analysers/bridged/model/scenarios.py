@@ -19,10 +19,13 @@ from momlint.analysers.tolerance import FailureCounter
 from momlint.base.components import connected
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.model.topology.covered_failures import covers_colour
 from momlint.model.topology.resolved import Colour, Link, Tolerate
 from momlint.model.topology.takeover import ROLES, Role, split_brokers, targets_of
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 
+#: The maximum number of failure scenarios to search.
+MAX_FAILURES = 500
 _KINDS = "connection", "broker", "group"
 
 
@@ -489,18 +492,21 @@ def tolerance_of(relay: Relay) -> FailureCounter:
 
 def is_tolerated(colour: Scenario) -> bool:
     """Return whether a colour repeats a failure that ``tolerate`` covers."""
-    relay = colour.normal
-    cases = (relay.topology.tolerate or Tolerate()).cases
-    if any(covers(case, colour.failed) for case in cases):
+    relay, tolerate = colour.normal, colour.normal.topology.tolerate
+    if tolerate is None:
+        return False
+    if any(covers(case, colour.failed) for case in tolerate.cases):
         return True
-    failing = (
-        group
-        for number, group in enumerate(relay.topology.groups)
-        if any(case.covers_groups([number]) for case in cases)
-    )
-    groups = (group for group in failing if colour.down == {*group.brokers})
-    groups = (group for group in groups if colour.members == group.members)
-    return any(colour.units == colour.down.union(_connections(relay, group.links)) for group in groups)
+    if not tolerate.groups:
+        return False
+    # A connection has the name and place of whichever of its links was listed, so compare what the units stop.
+    units = {(unit.connections, unit.brokers, unit.members): unit for unit in colour.failed}
+    groups = []
+    for group in relay.topology.groups:
+        is_inside = colour.down.issuperset(group.brokers)
+        failed = scenario_of(relay, group.links, group.brokers, group.members).failed if is_inside else ()
+        groups.append({(unit.connections, unit.brokers, unit.members) for unit in failed})
+    return covers_colour(tolerate, units.keys(), groups, lambda case, keys: covers(case, [units[key] for key in keys]))
 
 
 def _combined(kinds: Sequence[Sequence[FailureUnit]], counts: Sequence[int]) -> Iterator[tuple[FailureUnit, ...]]:

@@ -14,6 +14,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.choices.ways import Ways
+from momlint.analysers.bridged.lowering.listing import RequirementList, list_requirements
 from momlint.analysers.bridged.matching.automata import FEW_FLOATING, floating
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc, Need, Relay
@@ -97,12 +98,17 @@ class Outcomes:
     @cached_property
     def origins(self) -> list[int]:
         """Return the brokers whose messages are checked."""
-        return [broker for broker in self.relay.published_at if not self.relay.topology.brokers[broker].external]
+        return [*self.relay.origins]
 
     @cached_property
     def rank(self) -> dict[int, int]:
         """Return the position of each broker in `origins`."""
         return {origin: number for number, origin in enumerate(self.origins)}
+
+    @cached_property
+    def listed(self) -> RequirementList:
+        """Return the requirements, which every check of delivery reads. The topology must have no failure."""
+        return list_requirements(self.relay)
 
     @cached_property
     def pruner(self) -> Pruner:
@@ -207,7 +213,7 @@ class Outcomes:
         if self.reduction is None or self.relay.publishes_anything or self.relay.asks:
             return None
         try:
-            coverage = PublicationCoverage(self.relay, self.cross_check, self.spread)
+            coverage = PublicationCoverage(self.relay, self.spread)
         except TooLarge:
             return None  # origins share no states if messages record the brokers that they visit
         self.applied["shared classes"] += 1
@@ -216,16 +222,8 @@ class Outcomes:
 
     @cached_property
     def racing_origins(self) -> set[int]:
-        """Return the origins whose messages may miss a subscription in some order of arrival. Raises `TooLarge`."""
-        relay = self.relay
-        if not relay.has_deduplication:
-            return set()
-        if self.coverage is not None:
-            racing = (topic_class for topic_class in self.coverage.classes if meets_race(relay, topic_class))
-            return {broker for topic_class in racing for broker, _ in topic_class.steps if broker in self.rank}
-        # If any broker may publish anything, a neighbour serves each subscription, and no race can stop that.
-        analysed = self.analysed if relay.publishes_anything else self.unreduced.analysed
-        return {topic_class.origin for topic_class, _ in analysed if meets_race(relay, topic_class)}
+        """Return the origins of the analysed classes whose copies may race."""
+        return {topic_class.origin for topic_class, _ in self.analysed if meets_race(self.relay, topic_class)}
 
     def name(self, found: TopicClass, topic: Rewritten = Rewritten()) -> str:  # noqa: B008 - it is a tuple
         """Return the example topic of a topic class as text, after the rewrite `topic`."""

@@ -16,11 +16,11 @@ from functools import cached_property, lru_cache
 from typing import NamedTuple, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
-from momlint.analysers.bridged.model.delays import processing_time
+from momlint.analysers.bridged.model.delays import is_timed, processing_time
 from momlint.analysers.bridged.model.form import ArcFilter, Relay
 from momlint.analysers.bridged.model.picks import preferred
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
-from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.model.requirements import Binding, Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, failover_targets_of
 
 #: A requirement has no outline if it has more routes than this, or if its topics meet more filters.
@@ -77,7 +77,7 @@ class Outlines:
         relay, topic = self._relay, requirement.topic
         if relay.language.glued or relay.has_choices or relay.has_demand_links or self._has_moving_parts:
             return False
-        if topic.clients or topic.queues or topic.never_hosted:
+        if topic.clients or topic.queues or topic.never_hosted or requirement.part is not None:
             return False
         return len(requirement.publishers) * max(1, len(requirement.subscribers)) <= MAX_ROUTES
 
@@ -95,7 +95,7 @@ class Outlines:
             raise TooLarge
         parts, prefixes, others = _Numbering[int | str](), _Numbering[Tokens](), _Numbering[Hashable]()
         rows: list[Hashable] = [_rest(published, start, separator), requirement.topic.max_hops]
-        is_timed = requirement.topic.has_latency_budget
+        has_times = is_timed(relay, requirement.topic)
         rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
         places: list[tuple[int, Tokens]] = []
         for publisher in requirement.publishers:
@@ -104,7 +104,13 @@ class Outlines:
             places += [(server, start) for server in servers]
         for subscriber in requirement.subscribers:
             servers = (subscriber.broker, *failover_targets_of(relay, subscriber.broker, "subscribers"))
-            rows.append((tuple([parts[server] for server in servers]), others[subscriber.place]))
+            rows.append(
+                (
+                    tuple([parts[server] for server in servers]),
+                    others[subscriber.place],
+                    isinstance(subscriber, Binding),
+                )
+            )
         places = [*dict.fromkeys(places)]
         seen, filters = set(places), 0
         for broker, prefix in places:
@@ -116,7 +122,7 @@ class Outlines:
             if filters > MAX_FILTERS:
                 raise TooLarge
             for number, entry in map(candidates.__getitem__, positions):
-                if is_timed:
+                if has_times:
                     rows.append(relay.arcs[number].latency_ms)
                 rest = entry.pattern and _rest(entry.pattern, prefix, separator)
                 if rest == ():
@@ -134,7 +140,7 @@ class Outlines:
         for part in parts:
             if isinstance(part, int):
                 rows.append(self._broker_row(part, requirement, others))
-                if is_timed:
+                if has_times:
                     rows.append(processing_time(relay, part))
         return Outline(self._numbers.setdefault(tuple(rows), len(self._numbers)), tuple(parts))
 

@@ -7,7 +7,7 @@ between other brokers depends on it. A *stub* forwards only to and from leaves, 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
 
 from momlint.analysers.bridged.matching.patterns import Tokens
@@ -123,17 +123,18 @@ class Pruner:
         return not any(_may_pass_on(relay, first, second) for first in arriving for second in leaving)
 
     def twins(
-        self, brokers: Iterable[int], prefix: Tokens, *, publishing: bool, is_timed: bool = False
+        self, brokers: Iterable[int], prefix_at: Callable[[int], Tokens], *, publishing: bool, is_timed: bool = False
     ) -> list[list[int]]:
-        """Group the leaves that send, or receive, the topics with a prefix alike. Other brokers stay alone.
+        """Group the leaves that send, or receive, some topics alike. Other brokers stay alone.
 
+        `prefix_at` returns a prefix of those topics at a broker.
         If the requirement `is_timed`, twins also have the same latencies.
         """
         groups: dict[Hashable, list[int]] = defaultdict(list)
         for broker in brokers:
             key: Hashable = broker
             if broker in self.leaves:
-                key = tuple(self._role(broker, prefix, publishing)), is_timed and self._times(broker)
+                key = tuple(self._role(broker, prefix_at(broker), publishing)), is_timed and self._times(broker)
             groups[key].append(broker)
         return [*groups.values()]
 
@@ -155,7 +156,7 @@ class Pruner:
     def _role(self, leaf: int, prefix: Tokens, publishing: bool) -> Iterator[Hashable]:
         """Yield values that are equal for two leaves if they send, or receive, the topics with a prefix alike."""
         relay = self._relay
-        identity, prefix = relay.identity[leaf], relay.prefixes[leaf] + prefix
+        identity = relay.identity[leaf]
         # Loop detection treats all unique identities alike. A shared one blocks the messages of its other holders.
         yield relay.guards[leaf], relay.prefixes[leaf], self._holders[identity] == 1 or identity
         yield leaf in relay.topology.unprotected

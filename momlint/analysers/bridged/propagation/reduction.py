@@ -154,11 +154,7 @@ class Reduction:
 
 def publishers(relay: Relay, brokers: set[int]) -> list[int]:
     """Return, in order, those of the brokers whose messages are checked."""
-    return [
-        broker
-        for broker in sorted(brokers)
-        if broker in relay.published_at and not relay.topology.brokers[broker].external
-    ]
+    return [broker for broker in sorted(brokers) if broker in relay.origins]
 
 
 def _shape(core: Sequence[Channel]) -> tuple[tuple[tuple[int, int, int], ...], list[int]]:

@@ -15,7 +15,7 @@ from itertools import chain
 from typing import NamedTuple, Protocol
 
 from momlint.analysers.bridged.matching.patterns import TooLarge, TopicSets
-from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import TopicFamily, renames
 from momlint.analysers.bridged.propagation.coverage import CoverageSpread
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TooManyRounds, TopicClass
@@ -36,11 +36,6 @@ class AnalysedClass(NamedTuple):
 
     topic_class: TopicClass
     class_outcome: ClassOutcome
-
-    def arrives_unchanged(self, relay: Relay, need: Need) -> bool:
-        """Return whether the class reaches a subscription's broker so that every matching topic is delivered."""
-        is_called_alike = relay.as_called(need, self.topic_class.origin).pattern is need.pattern
-        return is_called_alike and (need.broker, Rewritten()) in self.class_outcome.arrivals
 
 
 class Shard(NamedTuple):
@@ -115,11 +110,7 @@ class Searcher:
                 stops = result.stopped_at_loops
                 classes = Classes(self.relay, stops_at_loops=True, may_merge=True) if stops else self.classes
                 for topic_class in classes.of(shard.origin):
-                    analysed = [self._analyse(topic_class)]
-                    if classes.merges and self._may_miss(analysed[0]):
-                        exact = Classes(self.relay, sets=classes.sets, stops_at_loops=stops)
-                        analysed = [*map(self._analyse, exact.split(shard.origin, [topic_class.topics.rest()]))]
-                    result.analysed += analysed
+                    result.analysed.append(self._analyse(topic_class))
                     yield
             else:
                 yield from self._find_faults(shard.origin, shard.family, result)
@@ -134,17 +125,6 @@ class Searcher:
         outcome = compute_outcome(self.relay, topic_class, Guards(), MAX_STATES + len(self.relay.arcs))
         self._cross_check.outcome(self.relay, topic_class, outcome)
         return AnalysedClass(topic_class, outcome)
-
-    def _may_miss(self, analysed: AnalysedClass) -> bool:
-        """Return whether a subscription matches declared publications of a class that may not reach it."""
-        relay, topic_class = self.relay, analysed.topic_class
-        if relay.publishes_anything:
-            return False
-        return any(
-            self.classes.share(topic_class, Rewritten(), relay.as_called(need, topic_class.origin).pattern) is not False
-            for need in relay.wanted
-            if not (need.required or need.broker == topic_class.origin or analysed.arrives_unchanged(relay, need))
-        )
 
     def _find_faults(self, origin: int, family: int, result: ShardResult) -> Iterator[None]:
         key = family, result.stopped_at_loops

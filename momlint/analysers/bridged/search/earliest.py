@@ -9,10 +9,10 @@ A set of origins is an integer with one bit per broker. See `orders` for nodes a
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from heapq import heappop, heappush
 from itertools import count
-from typing import NamedTuple
+from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import Time, arc_time, processing_time
@@ -23,6 +23,9 @@ from momlint.analysers.bridged.search.states import Junction, Move, Path, Spot
 
 #: The most ways to break the ties between the copies of one message.
 _MAX_TIE_BREAKS = 1_024
+#: Of the copies that arrive together, a broker first takes any, or the one with the fewest or the most hops.
+Ties: TypeAlias = Literal["any", "fewest", "most"]
+_WEIGHT_OF_HOP = {"any": 0, "fewest": 1, "most": -1}
 
 
 class TimedCopy(NamedTuple):
@@ -58,19 +61,28 @@ def first_arrivals(relay: Relay, arrivals: Arrivals) -> Iterator[tuple[Time, Spo
                 schedule(now + arc_time(relay, relay.arcs[move.passed.arc]), move.target, origins)
 
 
-def timed_runs(relay: Relay, orders: Orders, *, drops: bool) -> list[dict[Spot, TimedCopy]]:
+def timed_runs(
+    relay: Relay,
+    orders: Orders,
+    *,
+    drops: bool,
+    ties: Ties = "any",
+    has_race: bool = True,
+    unpicked: Container[int] = (),
+) -> list[dict[Spot, TimedCopy]]:
     """Return the earliest copy of one message at each spot. Raises `TooLarge`.
 
-    With `drops`, brokers drop later copies. Each way to break the ties between copies then has its own result.
+    With `drops`, brokers drop later copies. Each way to break the ties between copies then has its own result. If the
+    message has no race, that holds only for the ties that `ties` does not settle. No copy crosses the `unpicked` arcs.
     """
     results = []
     cases = [frozenset[int]()]
     known = set(cases)
     for losers in cases:
-        run = _Run(relay, orders, losers, drops=drops)
+        run = _Run(relay, orders, losers, ties, unpicked, drops=drops)
         if run.is_possible:
             results.append(run.earliest)
-        for node in sorted(run.tied):
+        for node in sorted({*(run.tied if has_race else ()), *run.overtaken}):
             case = losers | {node}
             if case not in known:
                 known.add(case)
@@ -83,8 +95,13 @@ def timed_runs(relay: Relay, orders: Orders, *, drops: bool) -> list[dict[Spot, 
 class _Run:
     """One message's copies in order of time. The nodes in `losers` give way to another copy that arrives with them."""
 
-    def __init__(self, relay: Relay, orders: Orders, losers: frozenset[int], *, drops: bool) -> None:
+    def __init__(
+        self, relay: Relay, orders: Orders, losers: frozenset[int], ties: Ties, unpicked: Container[int], *, drops: bool
+    ) -> None:
         self.earliest: dict[Spot, TimedCopy] = {}
+        #: The accepted nodes that could have lost a tie to a copy with more hops, because a link takes no time.
+        self.overtaken: set[int] = set()
+        self._weight, self._unpicked = _WEIGHT_OF_HOP[ties], unpicked
         self._relay, self._orders, self._losers, self._drops = relay, orders, losers, drops
         #: The sender of each accepted node.
         self._senders: dict[int, int | None] = {}
@@ -111,17 +128,33 @@ class _Run:
     def _deliver(self) -> None:
         relay, orders, ranks = self._relay, self._orders, count(1)
         untaken: dict[Junction, list[Move]] = {}
-        waiting: list[tuple[Time, int, int, int | None, Path]] = []
-        waiting.append((processing_time(relay, orders.spots[0][0]), 0, 0, None, ()))
+        # The weight of a copy is its number of hops, times the sign that `Ties` gives it.
+        waiting: list[tuple[Time, int, int, int, int | None, Path]] = []
+        waiting.append((processing_time(relay, orders.spots[0][0]), 0, 0, 0, None, ()))
+        weights: dict[int, int] = {}
         while waiting:
-            time, _, node, sender, path = heappop(waiting)
+            time, weight, _, node, sender, path = heappop(waiting)
+            if self._weight < 0:
+                self._note_longer_copy(
+                    node, sender, time, is_longer=weight < weights.get(orders.stations[node], weight)
+                )
             if node in self._senders or (self._drops and not self._accept(node, sender, time)):
                 continue
             self._senders[node] = sender
+            weights.setdefault(orders.stations[node], weight)
             self.earliest.setdefault(orders.spots[node], TimedCopy(time, path))
             for move in orders.graph.new_moves(node, untaken):
-                arrival = time + arc_time(relay, relay.arcs[move.passed.arc])
-                heappush(waiting, (arrival, next(ranks), move.target, node, (*path, move.passed)))
+                if move.passed.arc not in self._unpicked:
+                    arc = relay.arcs[move.passed.arc]
+                    order = time + arc_time(relay, arc), weight + self._weight * relay.is_hop(arc), next(ranks)
+                    heappush(waiting, (*order, move.target, node, (*path, move.passed)))
+
+    def _note_longer_copy(self, node: int, sender: int | None, time: Time, *, is_longer: bool) -> None:
+        """Fill `overtaken` if a copy arrives together with the accepted one, and has more hops."""
+        station = self._orders.stations[node]
+        is_tie = self._opened.get(station) == time and not self._has_visited(sender, station)
+        if is_longer and is_tie and station in self._winners:
+            self.overtaken.add(self._winners[station])
 
     def _accept(self, node: int, sender: int | None, time: Time) -> bool:
         """Record the arrival of a copy, and return whether its broker accepts it."""

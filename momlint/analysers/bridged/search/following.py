@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TooLarge, exactly, whole
+from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge, exactly
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, forbidden_brokers, may_read, unchanged
@@ -114,8 +114,7 @@ class Follower:
                 return publishers
             return sorted(members.intersection(self._forwarders.along(prefix)) | local)
 
-        topics = Constrained((whole(requirement.published(self.relay, publishers[0])),), ())
-        for topic_class in self._classes.split(-1, [topics], senders):
+        for topic_class in self._classes.split(-1, requirement.topics(self.relay, publishers[0]), senders):
             accepted: dict[int, list[Spot]] = {}
             for spot in topic_class.steps:
                 for number in subscribers.get(spot[0], ()):

@@ -81,6 +81,8 @@ class Saturation:
         self._relay, self._requirement = relay, requirement
         self._sets, self._scope = TopicSets(relay.language), FilterIndex(relay)
         self._arcs = _between(relay, requirement)
+        if requirement.part is not None:
+            raise TooLarge  # A signature records only whole filters.
         if self._arcs and relay.asks:
             raise TooLarge  # Demand depends on where a topic goes next, which a signature does not record.
         self._subscribers: dict[int, list[int]] = defaultdict(list)

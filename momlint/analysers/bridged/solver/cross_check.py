@@ -33,7 +33,6 @@ from momlint.analysers.bridged.solver.smt_flow import (
     named,
     time_budget,
     trees_script,
-    unroll,
     unroll_hops,
 )
 from momlint.analysers.bridged.solver.smt_orders import (
@@ -163,7 +162,6 @@ class CrossCheck:
         self._engines = engines
         # The cached answers of the solver, with one dictionary for each kind of query.
         self._answers: dict[tuple[HopGraph, bool], list[int] | None] = {}
-        self._delivering: dict[tuple[HopGraph, Claims], bool] = {}
         self._required: dict[tuple[HopGraph, Claims, Claims, frozenset[int], int, TimeBudget | None], bool] = {}
         self._outages: dict[tuple[OutageQuery, tuple[bool, ...]], bool] = {}
         self._holding: dict[tuple[SpecQuery, bool], bool] = {}
@@ -186,36 +184,6 @@ class CrossCheck:
             lambda: self._agrees(relay, found, claim, topic),
             (*_NO_FAULTS, Property.DELIVERY),
             _fingerprint(relay, found, [(found.origin, topic)], "outcome"),
-        )
-
-    def deliveries(
-        self,
-        relay: Relay,
-        found: TopicClass,
-        origins: Sequence[int],
-        claims: Iterable[tuple[Iterable[int], list[Place]]],
-    ) -> None:
-        """Confirm claims that a class from each of some origins reaches each of some places, or is published there."""
-
-        def agrees() -> bool:
-            starts = {(origin, _UNCHANGED): node for node, origin in enumerate(origins)}
-            flow, places, _ = unroll(relay, found, [*starts])
-            nodes = dict(zip(places, flow.places, strict=True))
-            nodes.update({place: (node, *nodes.get(place, ())) for place, node in starts.items()})
-            numbered = tuple(
-                (
-                    tuple(starts[broker, _UNCHANGED] for broker in brokers),
-                    tuple(nodes.get(target, ()) for target in targets),
-                )
-                for brokers, targets in claims
-            )
-            if (flow, numbered) not in self._delivering:
-                self._delivering[flow, numbered] = self._open(flow.delivery_script(numbered)).find() is None
-            return self._delivering[flow, numbered]
-
-        fingerprint = _fingerprint(relay, found, [(origin, _UNCHANGED) for origin in origins], "deliveries")
-        self._ask(
-            phrase("on-topic", example=relay.language.text(found.example)), agrees, [Property.DELIVERY], fingerprint
         )
 
     def requirement(

@@ -134,10 +134,6 @@ class HopGraph(NamedTuple):
         """Return the SMT-LIB script for loops and, with `counting`, duplicates."""
         return template("relay_flow.smt2.j2").render(**self._asdict(), counting=counting)
 
-    def delivery_script(self, claims: Claims) -> str:
-        """Return a script that has a model if a claim is false."""
-        return template("relay_delivery.smt2.j2").render(sources=self.sources, claims=claims)
-
     def requirement_script(
         self, arriving: Claims, absent: Claims, counted: frozenset[int], hops: int, budget: TimeBudget | None = None
     ) -> str:

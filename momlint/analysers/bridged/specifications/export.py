@@ -16,13 +16,13 @@ from dataclasses import dataclass, field
 from functools import cached_property, reduce
 from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
+from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
+from momlint.analysers.bridged.lowering.listing import list_requirements
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TooLarge, exactly, whole
 from momlint.analysers.bridged.model.forks import Fork
 from momlint.analysers.bridged.model.form import Arc, Need, Relay
-from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
+from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.search.arrivals import bit_set
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.search.scope import FilterIndex
@@ -107,6 +107,7 @@ class Export:
         #: For each specification, whether it is about the declared publications only.
         self.is_declared = [model.applies_to_publications(formula) for _, formula in model.formulas]
         self._add_specifications()
+        self._requirements = list_requirements(self.relay).required if built_in else []
         if built_in:
             for colour, scenario in enumerate(self.scenarios):
                 self._add_publications(colour, scenario)
@@ -146,8 +147,7 @@ class Export:
     @cached_property
     def checked(self) -> list[PublishedMessage]:
         """Return the messages that must not loop or arrive twice."""
-        brokers = self.relay.topology.brokers
-        return [start for start in self.declared if start.demand == SUBSCRIPTIONS and not brokers[start.src].external]
+        return [start for start in self.declared if start.demand == SUBSCRIPTIONS and self.relay.may_publish(start.src)]
 
     def subscribed(self) -> Table:
         """Return the condition that a copy is at a broker where a second one would be a duplicate."""
@@ -197,34 +197,22 @@ class Export:
                     self._add(case.colour, SPECIFICATIONS, message.relay, case.source, message.found.example)
 
     def _add_publications(self, colour: int, scenario: Scenario) -> None:
-        """Add the published messages of a scenario, and the claims that they reach the matching subscriptions."""
+        """Add the published messages of a scenario, which must not loop or arrive twice."""
         relay = scenario.relay
         classes = Classes(relay, sets=self.model.sets)
-        needs = [] if relay.publishes_anything else [need for need in relay.wanted if not need.required]
-        for source in relay.published_at:
-            if relay.topology.brokers[source].external:
-                continue
-            connected = _connected(scenario, source)
+        for source in relay.origins:
             for topic_class in classes.of(source):
-                start = self._add(colour, SUBSCRIPTIONS, relay, source, topic_class.example)
-                for need in needs:
-                    is_required = need.broker != source and need.broker in connected
-                    if is_required and self._matches_any([relay.as_called(need, source)], topic_class.example):
-                        names = (
-                            topic_class.called(topic) for broker, topic in topic_class.steps if broker == need.broker
-                        )
-                        places = [(need.broker, name) for name in names if self._matches_any([need], name)]
-                        self._claim(f"{need.name} reaches {relay.names[need.broker]}", start, places)
+                self._add(colour, SUBSCRIPTIONS, relay, source, topic_class.example)
 
     def _add_requirements(self, colour: int, scenario: Scenario) -> None:
-        """Add the messages and claims of the entries of ``topics`` in a scenario."""
-        requirements = [requirement.moved(scenario.moved) for requirement in requirements_of(self.relay)]
+        """Add the messages and claims of the requirements in a scenario."""
+        requirements = [requirement.moved(scenario.moved) for requirement in self._requirements]
+        connected = RequiredPublishers.of(scenario, self._requirements)
         demanding = with_demand(scenario.relay, requirements)
         follower = Follower(demanding, requirements)
         # The templates count every step, but a step inside a broker is not a hop.
         counts_hops = all(map(demanding.is_hop, demanding.arcs))
-        for declared, requirement in zip(requirements_of(self.relay), requirements, strict=True):
-            taken_over = _taken_over(scenario, declared)
+        for declared, requirement in zip(self._requirements, requirements, strict=True):
             if requirement.subscribers:
                 hops = requirement.topic.max_hops if counts_hops else None
                 clients = tuple(end.client for end in requirement.subscribers if end.client and not end.queue)
@@ -232,7 +220,7 @@ class Export:
                     for source in requirement.publishers:
                         if followed.publishers >> source & 1:
                             start = self._add(colour, REQUIREMENTS, demanding, source, followed.found.example)
-                            self._add_deliveries(start, requirement, followed, taken_over, hops)
+                            self._add_deliveries(start, requirement, followed, connected, hops)
             if requirement.never:
                 failover_targets = {scenario.moved.publishers.get(broker) for broker in declared.publishers}
                 self._add_forbidden(colour, requirement, demanding, failover_targets)
@@ -244,15 +232,14 @@ class Export:
         start: PublishedMessage,
         requirement: Requirement,
         followed: Followed,
-        taken_over: dict[int, int],
+        connected: RequiredPublishers | None,
         hops: int | None,
     ) -> None:
         """Add the claims that a message reaches each subscriber of a requirement, within `hops` if that is set."""
         source = start.src
-        connected = _connected(self.scenarios[start.colour], source)
         within = "" if hops is None else f" within {counted(hops, 'hop')}"
         for number, (broker, _, queue, client) in enumerate(requirement.subscribers):
-            is_required = broker in connected or taken_over.get(broker, 0) >> source & 1
+            is_required = connected is None or connected(requirement.topic.name, broker) >> source & 1
             is_trivial = broker == source and not (queue or client or requirement.topic.arrives_as)
             if is_trivial or not is_required:
                 continue
@@ -265,7 +252,7 @@ class Export:
                 target = f"client {client.name} at {target}"
             elif queue:
                 target = f"queue {queue.name} at {target}"
-            self._claim(f"{requirement.topic.name} reaches {target}{within}", start, places, hops=hops)
+            self._claim(f"{requirement.label} reaches {target}{within}", start, places, hops=hops)
 
     def _add_readers(self, colour: int, requirement: Requirement, relay: Relay) -> None:
         """Add the claims that the clients in ``never`` get no name that they may read."""
@@ -275,7 +262,7 @@ class Export:
                 start = self._add(colour, SPECIFICATIONS, relay, source, topic_class.example)
                 for reader in requirement.readers:
                     places = [(at, topic_class.called(name)) for at, name in followed.readable.get(reader, ())]
-                    title = f"{requirement.topic.name} never reaches client {reader.name}"
+                    title = f"{requirement.label} never reaches client {reader.name}"
                     self._claim(title, start, places, arrives=False, by_name=True)
 
     def _add_forbidden(
@@ -286,14 +273,14 @@ class Export:
         demand, relay = (SPECIFICATIONS, self.model.forwarding(demanding)) if is_open else (REQUIREMENTS, demanding)
         classes = Classes(relay, sets=self.model.sets)
         for source in requirement.publishers:
-            for topic_class in classes.split(source, [Constrained((whole(requirement.published(relay, source)),), ())]):
+            for topic_class in classes.split(source, requirement.topics(relay, source)):
                 start = self._add(colour, demand, relay, source, topic_class.example)
                 for broker in requirement.never:
                     is_own = source in requirement.topic.exempt_publishers(broker)
                     if is_own and (broker != source or broker not in failover_targets):
                         continue
                     places = [(at, ()) for at, owner in enumerate(relay.owners) if owner == broker]
-                    title = f"{requirement.topic.name} never reaches {relay.names[broker]}"
+                    title = f"{requirement.label} never reaches {relay.names[broker]}"
                     self._claim(title, start, places, arrives=False)
 
     def _claim(
@@ -349,28 +336,3 @@ class Export:
                     link.renames[name] = TOO_LONG if is_cut else self._name(after)
         self.tokens = [*self.names]
         return ordered
-
-
-def _taken_over(scenario: Scenario, requirement: Requirement) -> dict[int, int]:
-    """Return the set of publishers that must reach each broker after a takeover, although no links lead there."""
-    required: dict[int, int] = defaultdict(int)
-    if scenario.moved.has_takeover:
-        exemptions = ScenarioExemptions(scenario)
-        for subscriber in requirement.subscribers:
-            if (successor := subscriber.moved(scenario.moved.subscribers)) is not None:
-                required[successor.broker] |= exemptions.split(bit_set(requirement.publishers), subscriber)[1]
-    return required
-
-
-def _connected(scenario: Scenario, source: int) -> set[int] | range:
-    """Return the brokers that a message must reach: after a failure, those to which working links lead."""
-    relay = scenario.relay
-    if not scenario.failed:
-        return range(len(relay.outs))
-    reached = set() if source in scenario.down else {source}
-    waiting = [*reached]
-    while waiting:
-        heads = {relay.arcs[index].head for index in relay.outs[waiting.pop()]} - reached
-        reached |= heads
-        waiting += heads
-    return reached

@@ -13,13 +13,12 @@ from functools import cached_property
 from itertools import combinations, product
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import Scenario, scenario_of
+from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, Scenario, scenario_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import Engines, Queries
 from momlint.analysers.bridged.storage.domain_availability import DomainAvailability

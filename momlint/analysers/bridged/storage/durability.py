@@ -78,14 +78,17 @@ class Risks(NamedTuple):
 
 
 def check_durability(
-    relay: Relay, configured: Mapping[str, LinkDurability], cross_check: CrossCheck, ledger: Ledger
+    relay: Relay,
+    durable: Sequence[Requirement],
+    configured: Mapping[str, LinkDurability],
+    cross_check: CrossCheck,
+    ledger: Ledger,
 ) -> tuple[int, list[Draft]]:
     """Return the number of routes that must be durable, and the findings about them. Fill the `ledger`.
 
     `configured` holds the links that come from broker configuration. A route that never delivers is left to MOM803.
     Raises `TooLarge`, or `ReplayError` if the engines disagree.
     """
-    durable = [requirement for requirement in requirements_of(relay) if requirement.topic.durable]
     outages = outages_of(relay, configured, followed=moving_backlogs(relay, configured))
     ends = EndNodes(relay, durable)
     client_arcs = ends.relay.arcs[len(relay.arcs) :]

@@ -65,7 +65,11 @@ class _Positions(NamedTuple):
 
 
 def check_moved_backlogs(
-    relay: Relay, configured: Mapping[str, LinkDurability], cross_check: CrossCheck, ledger: Ledger
+    relay: Relay,
+    durable: Sequence[Requirement],
+    configured: Mapping[str, LinkDurability],
+    cross_check: CrossCheck,
+    ledger: Ledger,
 ) -> tuple[list[Draft], set[str]]:
     """Return a finding for each link whose backlog is stranded at a standby, and the conditions that the rest assume.
 
@@ -74,7 +78,6 @@ def check_moved_backlogs(
     moving = moving_backlogs(relay, configured)
     if not moving:
         return [], set()
-    durable = [requirement for requirement in requirements_of(relay) if requirement.topic.durable]
     normal = _follow(relay, durable, cross_check)
     movable_arcs = sorted(normal.crossed_arcs.intersection(moving))
     drafts: dict[int, Draft] = {}

@@ -16,7 +16,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.required_stores import RequiredStores
-from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.analysers.bridged.storage.durability import MAX_FINDINGS, Hazard, Risk, find_risks, outages_of
 from momlint.analysers.ledger import Ledger
@@ -59,13 +59,16 @@ class RestartResult(NamedTuple):
 
 
 def check_restarts(
-    relay: Relay, configured: Mapping[str, LinkDurability], cross_check: CrossCheck, ledger: Ledger
+    relay: Relay,
+    durable: Sequence[Requirement],
+    configured: Mapping[str, LinkDurability],
+    cross_check: CrossCheck,
+    ledger: Ledger,
 ) -> RestartResult:
     """Check the durable requirements, and fill the `ledger`. Call `check_durability` first.
 
     Raises `TooLarge`, or `ReplayError` if the engines disagree.
     """
-    durable = [requirement for requirement in requirements_of(relay) if requirement.topic.durable]
     # The backlog of a link that keeps nothing in an outage needs no second finding.
     keeping = [requirement for requirement in durable if not ledger.violates(requirement.topic.name, "MOM820")]
     search = _Search(relay, configured, cross_check, ledger)

@@ -9,21 +9,20 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import islice
 from typing import Protocol
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
 from momlint.analysers.bridged.fault_tolerance.previews import counting_apart
-from momlint.analysers.bridged.fault_tolerance.resilience import MAX_FAILURES
+from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, is_tolerated
+from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, FailureUnit, Scenario, is_tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import Queries
 from momlint.analysers.bridged.storage.store_findings import StoppedStore, StoreFindings
@@ -91,13 +90,10 @@ class StalledRouteSearch(Survival):
         for links, requirements in batches.items():
             yield _Stalled(scenario.normal, failed, scenario.colour, links=links), requirements
 
-    def connected_in(self, scenario: Scenario) -> Callable[[str, int], int] | None:
+    def connected_in(self, scenario: Scenario) -> RequiredPublishers | None:
         """Return the argument `connected` of `check_requirements` for a scenario. None requires every route."""
-        if scenario.colour is None:
-            return self._required_after(scenario) if is_tolerated(scenario) else None
-        exemptions = ScenarioExemptions(scenario)
-        moved = exemptions.count(self._entry_routes).moved
-        return lambda key, broker: exemptions.sources[broker] | moved.get((key, broker), 0)
+        is_checked = scenario.colour is not None or is_tolerated(scenario)
+        return RequiredPublishers.of(scenario, self.requirements) if is_checked else None
 
     def _only_lost_in(self, stalled: Scenario, scenario: Scenario, requirements: Sequence[Requirement]) -> set[str]:
         """Return the names of the requirements that have a route which fails in `stalled` but not in `scenario`.

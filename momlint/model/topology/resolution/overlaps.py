@@ -18,6 +18,7 @@ from momlint.model.topology.covering import TopicIndex, common_filters
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import UNLISTED, Topic, Topology
+from momlint.model.topology.sharing import Sharing
 
 #: The most entries that the overlaps may add.
 MAX_OVERLAPS = 100_000
@@ -57,6 +58,7 @@ def add_overlaps(context: ResolutionContext, topology: Topology) -> None:
             context.incomplete.add("topics")
             return
     topology.topics = [overlaps.with_listeners(topic) for topic in topics]
+    topology.sharing = overlaps.sharing
 
 
 def _unserved(topic: Topic, added: Sequence[Topic]) -> Topic | None:
@@ -79,6 +81,7 @@ class _Overlaps:
     """The publishing entries of a topology, by their filter and their written entry."""
 
     def __init__(self, context: ResolutionContext, topology: Topology) -> None:
+        self.sharing: dict[str, Sharing] = {}
         self._context = context
         self._syntax = topology.syntax
         self._sources: dict[str, dict[Place, _Source]] = {}
@@ -86,7 +89,9 @@ class _Overlaps:
             if topic.publishers and _keeps_its_name(topic):
                 by_entry = self._sources.setdefault(topic.filter, {})
                 source = _Source(topic.name, set(topic.subscribers))
-                source = by_entry.setdefault(context.origins.written(topic.place), source)
+                written = context.origins.written(topic.place)
+                self.sharing[topic.name] = Sharing(written, topic.filter)
+                source = by_entry.setdefault(written, source)
                 source.subscribers.intersection_update(topic.subscribers)
                 source.publishers.update(dict.fromkeys(topic.publishers))
                 if topic.forbids:
@@ -108,7 +113,9 @@ class _Overlaps:
                     self._context.drafts.append(Draft("MOM816", topic.place.key, message, help_))
                 for common in filters:
                     suffix = f" as {common}" if len(filters) > 1 else ""
-                    yield replace(entry, name=f"{topic.name} from {source.name}{suffix}", stated_filter=common)
+                    key = f"{topic.name} from {source.name}{suffix}"
+                    self.sharing[key] = Sharing(written, topic.filter, source.name)
+                    yield replace(entry, name=key, stated_filter=common)
                 source.listeners.update(dict.fromkeys(entry.subscribers))
 
     def with_listeners(self, topic: Topic) -> Topic:

@@ -13,15 +13,14 @@ from bench.bench_estates import estate_text
 from momlint.analysers.bridged import requirement_keys
 from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.bridged.deliveries import repairs
-from momlint.analysers.bridged.deliveries.undelivered import missing
-from momlint.analysers.bridged.fault_tolerance import resilience, survival
+from momlint.analysers.bridged.fault_tolerance import resilience, single_failures, survival
 from momlint.analysers.bridged.filters import dead_filters
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.interface import FleetServices
 from momlint.lint import Options, report_on
 from momlint.lint.opening import open_input
-from tests.analysers.bridged.engines import topology_of
+from tests.analysers.bridged.engines import in_normal_operation, single_points, topology_of
 from tests.analysers.bridged.requirements.expected import Stage, code_of
 from tests.analysers.bridged.requirements.files import files_of, write
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
@@ -83,27 +82,27 @@ def undelivered_keys(scenario: Scenario) -> set[str]:
 
 
 def test_indexed_classes_and_shared_failures_agree_with_the_walker(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(resilience, "SHARE_FROM", 0)
+    monkeypatch.setattr(single_failures, "SHARE_FROM", 0)
+    # Advise on every entry and every failure.
+    monkeypatch.setattr(resilience, "_advised", lambda outcomes: outcomes.listed.required)
+    monkeypatch.setattr(resilience, "may_fail", lambda *_: False)
     monkeypatch.setattr(repairs, "MAX_COPIES", 50)
     applied = Counter[str]()
     for seed in SEEDS:
         rng = Random(seed)
         deployment = hubs_with_leaves(rng)
-        # Only plain entries are checked as subscriptions.
         entries = tuple(replace(entry, never=(), max_hops=None) for entry in rng.sample(deployment.entries, 2))
         deployment = replace(deployment, entries=entries)
         relay = relay_of(topology_of(files_of(deployment)["topology.yaml"]))
-        outcomes = Outcomes(
-            replace(relay, wanted=tuple(need._replace(required=False) for need in relay.wanted)), "graph"
-        )
+        outcomes = Outcomes(relay, "graph")
         outcomes.compute()
         broken = undelivered_keys(Scenario(deployment))
-        assert {message.need.name for message in missing(outcomes)} == broken, seed
+        assert {lost.requirement.label for lost in in_normal_operation(outcomes).lost} == broken, seed
         expected = {}
         for name in (*deployment.brokers, *(connection.name for connection in deployment.connections)):
             if lost := undelivered_keys(Scenario(deployment, (name,))) - broken:
                 expected[name] = lost
-        singles = (draft for draft in resilience.cuts(outcomes) if len(draft.witness.cut) == 1)
+        singles = (draft for draft in single_points(outcomes) if len(draft.witness.cut) == 1)
         assert {draft.data["element"]: set(draft.affected.topics) for draft in singles} == expected, seed
         applied += outcomes.applied
     assert min(applied["branch failures"], applied["shared failures"]) > len(SEEDS) / 2
@@ -120,9 +119,8 @@ publications: [{at: edge, filter: "a/#"}]
 """
     outcomes = Outcomes(relay_of(topology_of(text)), "graph")
     outcomes.compute()
-    monkeypatch.setattr(resilience, "SHARE_FROM", 0)
-    assert [draft.witness.destination for draft in resilience.cuts(outcomes)] == ["hub"]
-    assert not outcomes.applied["branch failures"]
+    monkeypatch.setattr(single_failures, "SHARE_FROM", 0)
+    assert [draft.witness.destination for draft in single_points(outcomes)] == ["hub"]
 
 
 @pytest.mark.parametrize(("extra", "expected"), [("", []), (', {filter: "prices.eu"}', ["prices.eu"])])

@@ -1,0 +1,56 @@
+"""Words the findings about a failure that stops a delivery: MOM501, MOM502 and MOM510."""
+
+from __future__ import annotations
+
+from momlint.analysers.bridged.model.scenarios import Scenario
+from momlint.analysers.unprotected import core_cut, with_uplink_advice
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Draft, Witness
+
+
+def cut_beyond_uplink(scenario: Scenario, source: int, broker: int) -> Draft:
+    """Return MOM510 for a failure that leaves no chain of links from `source` to `broker`."""
+    topology = scenario.normal.topology
+    return core_cut(topology, scenario.failed[0].place, scenario.words, scenario.names, (source, broker))
+
+
+def interruption(code: str, scenario: Scenario, source: int, broker: int, filter_: str, affected: Affected) -> Draft:
+    """Return the MOM501 or MOM502 finding for a failure after which `broker` misses messages from `source`."""
+    relay, failed = scenario.normal, scenario.failed
+    place = failed[0].place
+    tolerance = relay.topology.tolerate
+    if code == "MOM502" and tolerance is not None and tolerance.place is not None:
+        place = tolerance.place
+    broker_name = relay.names[broker]
+    if code == "MOM502":
+        help_ = with_uplink_advice(
+            "add a redundant path, or lower `failures.tolerate`", _isolated_ends(scenario, source, broker)
+        )
+    else:
+        help_ = "add a redundant path if this delivery must survive the failure"
+    return Draft(
+        code,
+        place,
+        phrase(
+            "failure-stops-delivery",
+            failed=scenario.words,
+            verb=scenario.verb,
+            broker=broker_name,
+            filter=filter_,
+            source=relay.names[source],
+        ),
+        label="single point of failure" if code == "MOM501" else "",
+        help=help_,
+        witness=Witness(source=relay.names[source], destination=broker_name, cut=scenario.names),
+        affected=affected,
+        data={"kind": failed[0].kind, "element": failed[0].name},
+    )
+
+
+def _isolated_ends(scenario: Scenario, source: int, dest: int) -> list[str]:
+    """Name the ends of a route that a failure leaves without a link in its direction, except those in a failover."""
+    relay, moved = scenario.relay, scenario.moved
+    heads = (relay.arcs[number].head for numbers in relay.outs for number in numbers)
+    has_link = {source: bool(relay.outs[source]), dest: dest in heads}
+    in_failover = {*scenario.down, *moved.publishers.values(), *moved.subscribers.values()}
+    return [relay.names[end] for end in has_link if not has_link[end] and end not in in_failover]

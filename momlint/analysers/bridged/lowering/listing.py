@@ -1,0 +1,216 @@
+"""Lists the requirements of a bridged topology. Every publisher and subscriber counts, however the file declares it.
+
+An entry of ``topics`` with publishers is a requirement. The other requirements are *derived*:
+
+- A subscription requires each publication that its filter covers, under any name that the filter matches.
+- Of any other publication, it requires the topics that can arrive, and it expects some more (see `arriving`).
+- ``never`` binds the matching publishers of other entries and of ``publications`` (see `prohibitions`).
+
+A subscription is an item of ``subscriptions`` or a subscriber of an entry, whose budgets then apply.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+
+from momlint.analysers.bridged.lowering.arriving import Arriving
+from momlint.analysers.bridged.lowering.ends import Ends, Sink, Source
+from momlint.analysers.bridged.lowering.prohibitions import Prohibitions
+from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.prefixes import prefix_of
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.model.scenarios import split_nodes
+from momlint.analysers.bridged.search.arrivals import bit_set
+from momlint.model.topology.resolved import UNLISTED, Topic
+
+
+@dataclass
+class RequirementList:
+    """What a topology promises. A set of publishers is an integer with one bit per broker."""
+
+    required: list[Requirement]
+    #: The deliveries whose loss in normal operation gets only a warning.
+    expected: list[Requirement] = field(default_factory=list)
+    #: The publishers of the derived deliveries to each subscription, by its position in `Relay.wanted`.
+    sources: dict[int, int] = field(default_factory=dict)
+    #: The number of routes of each entry that has other routes than it lists.
+    routes: dict[str, int] = field(default_factory=dict)
+    #: The entries that are an end of a derived delivery, so that they need no route of their own.
+    heard: set[str] = field(default_factory=set)
+    #: Whether a publication had too many topics or paths to follow, so that some deliveries may be missing.
+    is_partial: bool = False
+
+    @property
+    def durable(self) -> list[Requirement]:
+        """Return the deliveries that must survive an outage."""
+        return [requirement for requirement in self.required if requirement.topic.durable]
+
+    @property
+    def parts(self) -> dict[str, list[str]]:
+        """Return the keys of the derived requirements that belong to each entry."""
+        parts = defaultdict(list)
+        for requirement in self.required:
+            if requirement.declared_as is not None and requirement.entry is not None:
+                parts[requirement.entry].append(requirement.topic.name)
+        return dict(parts)
+
+
+def list_requirements(relay: Relay) -> RequirementList:
+    """Return the requirements of a topology in normal operation."""
+    entries, topology = requirements_of(relay), relay.topology
+    has_subscriptions = any(not need.required for need in relay.wanted)
+    has_shared_never = bool(topology.sharing) and any(entry.forbids for entry in entries)
+    if relay.publishes_anything or not (topology.publications or has_subscriptions or has_shared_never):
+        return RequirementList(entries)
+    return _Lister(relay, entries).run()
+
+
+class _Lister:
+    def __init__(self, relay: Relay, entries: list[Requirement]) -> None:
+        self._relay, self._entries = relay, entries
+        self._sets, self._ends = TopicSets(relay.language), Ends(relay)
+        self._prohibitions = Prohibitions(relay, entries, self._ends, self._sets)
+        self._arriving = Arriving(relay, self._ends, self._sets)
+        self._split = split_nodes(relay)
+        self._has_subscriptions = any(not need.required for need in relay.wanted)
+        self._list = RequirementList([])
+        self._keys = Counter(topic.name for topic in relay.topology.topics)
+        self._sources: dict[int, int] = defaultdict(int)
+
+    def run(self) -> RequirementList:
+        for entry in self._entries:
+            self._add_entry(entry)
+        for source in self._ends.sources:
+            try:
+                self._add_source(source)
+            except TooLarge:
+                self._list.is_partial = True
+        self._list.sources = dict(self._sources)
+        self._count_routes()
+        return self._list
+
+    def _add_entry(self, entry: Requirement) -> None:
+        """Add an entry. One that resolution has made for an overlap leaves out what ``never`` forbids."""
+        key, sharing = entry.topic.name, self._relay.topology.sharing.get(entry.topic.name)
+        if sharing is None or sharing.source is None:
+            self._list.required.append(entry)
+            return
+        prefix = self._relay.topology.brokers[entry.publishers[0]].prefix
+        subscribed = self._relay.language.filter(prefix + sharing.subscribed)
+        parts = [*self._prohibitions.allowed(entry, sharing.source, subscribed)]
+        if parts == [entry]:
+            self._list.required.append(entry)
+            return
+        self._list.routes[key] = sum(part.routes for part in parts)
+        self._list.heard.add(key)
+        self._list.required += [self._keyed(part, key) for part in parts]
+
+    def _add_source(self, source: Source) -> None:
+        relay, sets, first, published = self._relay, self._sets, source.need.broker, source.need.pattern
+        assert published is not None
+        for bound in self._prohibitions.binding(source):
+            self._list.required.append(self._keyed(bound, f"{bound.topic.name} from {source.need.name}"))
+        for sink in self._ends.sinks_along(first, prefix_of(published)):
+            subscribed = self._ends.filter_at(sink, first)
+            if not (sink.takes(source) and sets.overlap(published, subscribed)):
+                continue
+            own = set(sink.entry.publishers) if sink.entry else set()
+            publishers = tuple(broker for broker in source.brokers if broker not in own)
+            if not publishers:
+                continue
+            common = _delivery(source, sink, publishers, sink.subscribers).within(relay, sets, sink.need)
+            for allowed in self._prohibitions.allowed(common, source.need.entry, subscribed):
+                if sets.covers(subscribed, published):
+                    self._add_deliveries([allowed], [], source, sink)
+                else:
+                    self._add_deliveries(*self._arriving.divided(allowed, is_renamed=False), source, sink)
+        if (source.entry is None or self._has_subscriptions) and self._arriving.may_rename(published):
+            self._add_renamed(source)
+
+    def _add_renamed(self, source: Source) -> None:
+        """Add the deliveries of the topics that match a subscription only after a link has renamed them."""
+        for sink, publishers, subscribers in self._arriving.renamed_for(source):
+            if not sink.takes(source):
+                continue
+            unmatched = Constrained((), (whole(self._ends.filter_at(sink, source.need.broker)),))
+            rest = _delivery(source, sink, publishers, subscribers).narrowed(self._relay, self._sets, unmatched)
+            for allowed in self._prohibitions.allowed(rest, source.need.entry, None) if rest else ():
+                self._add_deliveries(*self._arriving.divided(allowed, is_renamed=True), source, sink)
+
+    def _add_deliveries(
+        self, required: Iterable[Requirement], expected: Iterable[Requirement], source: Source, sink: Sink
+    ) -> None:
+        key = f"{sink.need.entry or sink.need.name} from {source.need.name}"
+        for delivery in required:
+            publishers = bit_set(delivery.publishers)
+            for subscriber in delivery.subscribers:
+                self._sources[sink.numbers[subscriber]] |= publishers
+            if source.entry is not None:
+                self._list.heard.add(source.entry.name)
+            if self._may_cross_a_link(delivery):
+                self._list.required.append(self._keyed(delivery, key))
+        for delivery in expected:
+            topic = replace(delivery.topic, max_hops=None, max_latency_ms=None, normal_latency_ms=None)
+            self._list.expected.append(self._keyed(delivery._replace(topic=topic), key))
+
+    def _may_cross_a_link(self, delivery: Requirement) -> bool:
+        """Return False if all ends of a delivery stay at one broker, where the subscription matches its topics."""
+        brokers = {*delivery.publishers, *(subscriber.broker for subscriber in delivery.subscribers)}
+        if len(brokers) > 1 or not brokers.isdisjoint(self._split):
+            return True
+        (broker,) = brokers
+        arriving = delivery.arriving(self._relay, broker)
+        assert arriving is not None
+        unmatched = delivery.narrowed(self._relay, self._sets, Constrained((), (whole(arriving),)))
+        return unmatched is not None
+
+    def _keyed(self, derived: Requirement, key: str) -> Requirement:
+        """Give a requirement a key of its own and a topic that lists its ends."""
+        self._keys[key] += 1
+        while self._keys[key] > 1:
+            key = f"{key} ({self._keys[key]})"
+            self._keys[key] += 1
+        topic = replace(
+            derived.topic,
+            name=key,
+            stated_filter=derived.topic.filter,
+            publishers=derived.publishers,
+            publisher_index=(UNLISTED,) * len(derived.publishers),
+            subscribers=tuple(subscriber.broker for subscriber in derived.subscribers),
+            subscriber_index=(UNLISTED,) * len(derived.subscribers),
+        )
+        return derived._replace(topic=topic, declared_as=derived.label)
+
+    def _count_routes(self) -> None:
+        """Add to each entry the routes from the publishers that it does not list."""
+        for sink in self._ends.sinks:
+            if sink.entry is None:
+                continue
+            own, shared = bit_set(set(sink.entry.publishers)), 0
+            for subscriber, number in sink.numbers.items():
+                publishers = self._sources.get(number, 0) & ~own
+                shared += (publishers & ~(1 << subscriber.broker)).bit_count()
+                if publishers:
+                    self._list.heard.add(sink.entry.name)
+            if shared:
+                self._list.routes[sink.entry.name] = sink.entry.routes + shared
+
+
+def _delivery(
+    source: Source, sink: Sink, publishers: tuple[int, ...], subscribers: tuple[Subscriber, ...]
+) -> Requirement:
+    """Return the requirement that all topics of a source reach some subscribers of a sink."""
+    topic = Topic(sink.need.entry or sink.need.name, sink.need.place, (), (), is_filter=True)
+    if sink.entry is not None:
+        topic = replace(
+            topic,
+            place=sink.entry.place,
+            max_hops=sink.entry.max_hops,
+            max_latency_ms=sink.entry.max_latency_ms,
+            normal_latency_ms=sink.entry.normal_latency_ms,
+            durable=sink.entry.durable,
+        )
+    return Requirement(topic, publishers, subscribers, (), publication=source.need, subscription=sink.need)

@@ -1,0 +1,164 @@
+"""Applies each ``never`` to the publishers that its entry does not list.
+
+    "recipes/#": {publishers: [leeds], subscribers: [lab], never: [cloud]}
+    recipes/cake: {publishers: [york], subscribers: [lab]}
+
+also keeps ``recipes/cake`` of ``york`` from ``cloud``. A wider subscription at ``cloud``, such as ``#``, then does not
+require that topic. There are two exceptions: another entry lists both ``york`` and ``cloud``, or ``cloud`` has a
+subscription within ``recipes/#``. Neither applies to ``leeds``.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+
+from momlint.analysers.bridged.lowering.ends import Ends, Sink, Source
+from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TopicSets, whole
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.model.topology.resolved import UNLISTED, Topic
+
+
+class Prohibitions:
+    """The entries that have ``never``. The methods raise `TooLarge`."""
+
+    def __init__(self, relay: Relay, entries: Sequence[Requirement], ends: Ends, sets: TopicSets) -> None:
+        self._relay, self._ends, self._sets = relay, ends, sets
+        self._forbidding = [entry for entry in entries if entry.forbids]
+        self._indexes: dict[Tokens, PrefixIndex] = {}
+
+    def binding(self, source: Source) -> Iterator[Requirement]:
+        """Yield the requirements that keep the topics of a source from the brokers that other entries forbid."""
+        relay, first = self._relay, source.need.broker
+        assert source.need.pattern is not None
+        for entry in self._overlapping(source.need.pattern, first):
+            if not self._is_shared(entry.topic, source.need.entry):
+                continue
+            own = self._publishers[entry.topic.name]
+            publishers = tuple(broker for broker in source.brokers if broker not in own)
+            if not publishers:
+                continue
+            bound = entry._replace(publishers=publishers, subscribers=(), writers=())
+            bound = bound.within(relay, self._sets, source.need)
+            yield from self._with_exceptions(bound, source, entry.published(relay, first))
+
+    def allowed(self, delivery: Requirement, source: str | None, subscribed: Pattern | None) -> Iterator[Requirement]:
+        """Yield the parts of a shared delivery that no ``never`` forbids.
+
+        `source` is the key of the publishers' entry, or None for ``publications``. `subscribed` is the subscribers'
+        filter as the publishers call it, or None if it matches the topics only under another name.
+        """
+        relay, first = self._relay, delivery.publishers[0]
+        entries = []
+        for entry in self._overlapping(delivery.published(relay, first), first):
+            if any(subscriber.broker in entry.never for subscriber in delivery.subscribers):
+                entries.append(entry)
+        if not entries:
+            yield delivery
+            return
+        binds_all = []
+        for entry in entries:
+            is_exception = subscribed is not None and self._sets.covers(entry.published(relay, first), subscribed)
+            binds_all.append(self._is_shared(entry.topic, source) and not is_exception)
+        publishers_by_entries: dict[tuple[int, ...], list[int]] = defaultdict(list)
+        for publisher in delivery.publishers:
+            binding = []
+            for number, entry in enumerate(entries):
+                if binds_all[number] or publisher in self._publishers[entry.topic.name]:
+                    binding.append(number)
+            publishers_by_entries[tuple(binding)].append(publisher)
+        for numbers, publishers in publishers_by_entries.items():
+            subscribers_by_filters: dict[tuple[Pattern, ...], list[Subscriber]] = defaultdict(list)
+            for subscriber in delivery.subscribers:
+                forbidding = (entries[number] for number in numbers if subscriber.broker in entries[number].never)
+                filters = tuple(entry.published(relay, publishers[0]) for entry in forbidding)
+                subscribers_by_filters[filters].append(subscriber)
+            for filters, subscribers in subscribers_by_filters.items():
+                part = delivery._replace(publishers=tuple(publishers), subscribers=tuple(subscribers))
+                if allowed := part.narrowed(relay, self._sets, Constrained((), tuple(map(whole, filters)))):
+                    yield allowed
+
+    @cached_property
+    def _publishers(self) -> dict[str, frozenset[int]]:
+        """Return the brokers that each entry lists as publishers."""
+        return {topic.name: frozenset(topic.named_publishers) for topic in self._relay.topology.topics}
+
+    def _overlapping(self, published: Pattern, broker: int) -> Iterator[Requirement]:
+        """Yield the entries whose filter has a topic in common with one that a broker publishes."""
+        relay, own_prefix = self._relay, self._relay.prefixes[broker]
+        if own_prefix not in self._indexes:
+            prefixes = (prefix_of(entry.published(relay, broker)) for entry in self._forbidding)
+            self._indexes[own_prefix] = PrefixIndex(prefixes)
+        for number in self._indexes[own_prefix].along(prefix_of(published)):
+            if self._sets.overlap(published, self._forbidding[number].published(relay, broker)):
+                yield self._forbidding[number]
+
+    def _is_shared(self, entry: Topic, source: str | None) -> bool:
+        """Return whether an entry shares the publishers of the entry `source`. None stands for ``publications``."""
+        if source is None:
+            return True
+        sharing = self._relay.topology.sharing
+        return entry.name in sharing and source in sharing and sharing[entry.name].written != sharing[source].written
+
+    def _with_exceptions(self, bound: Requirement, source: Source, forbidden: Pattern) -> Iterator[Requirement]:
+        """Divide a requirement, so that it leaves out the deliveries that the topology asks for."""
+        first = source.need.broker
+        sinks = []
+        for sink in self._ends.sinks_along(first, prefix_of(bound.published(self._relay, first))):
+            if any(subscriber.broker in bound.never for subscriber in sink.subscribers):
+                sinks.append(sink)
+        is_narrow = [self._asks_within(sink, source, forbidden) for sink in sinks]
+        publishers_by_sinks: dict[tuple[int, ...], list[int]] = defaultdict(list)
+        for publisher in bound.publishers:
+            asking = []
+            for number, sink in enumerate(sinks):
+                if is_narrow[number] or (sink.entry is not None and publisher in self._publishers[sink.entry.name]):
+                    asking.append(number)
+            publishers_by_sinks[tuple(asking)].append(publisher)
+        for numbers, publishers in publishers_by_sinks.items():
+            asked_at: dict[int, list[Pattern]] = defaultdict(list)
+            for number in numbers:
+                for subscriber in sinks[number].subscribers:
+                    if subscriber.broker in bound.never:
+                        asked_at[subscriber.broker].append(self._published_filter(sinks[number], first))
+            yield from self._without_asked(bound._replace(publishers=tuple(publishers)), asked_at)
+
+    def _asks_within(self, sink: Sink, source: Source, forbidden: Pattern) -> bool:
+        """Return whether a sink requires the topics of a source, and subscribes to forbidden topics only."""
+        is_paired = sink.takes(source) or (sink.entry is not None and self._is_shared(sink.entry, source.need.entry))
+        return is_paired and self._sets.covers(forbidden, self._ends.filter_at(sink, source.need.broker))
+
+    def _published_filter(self, sink: Sink, broker: int) -> Pattern:
+        """Return the topics that a sink asks for, under the names that they have at a publishing broker."""
+        if sink.entry is None or sink.entry.arrives_as is None:
+            return self._ends.filter_at(sink, broker)
+        return Requirement(sink.entry, (), (), ()).published(self._relay, broker)
+
+    def _without_asked(self, bound: Requirement, asked_at: dict[int, list[Pattern]]) -> Iterator[Requirement]:
+        """Yield a requirement for the brokers that ask for nothing, and one for each list of filters in `asked_at`."""
+        never = bound.topic.never
+        brokers_by_filters: dict[tuple[Pattern, ...], set[int]] = defaultdict(set)
+        for broker, filters in asked_at.items():
+            brokers_by_filters[tuple(filters)].add(broker)
+        never_by_filters = {asked: never.only(brokers) for asked, brokers in brokers_by_filters.items()}
+        for asked, forbidden in {(): never.without(asked_at), **never_by_filters}.items():
+            readers = () if asked else bound.readers
+            topic = replace(
+                bound.topic,
+                publishers=bound.publishers,
+                publisher_index=(UNLISTED,) * len(bound.publishers),
+                subscribers=(),
+                subscriber_index=(),
+                queues=(),
+                clients=tuple(bound.topic.clients_in("never")) if readers else (),
+                never=forbidden,
+                durable=False,
+            )
+            part = bound._replace(topic=topic, never=forbidden, readers=readers)
+            rest = part.narrowed(self._relay, self._sets, Constrained((), tuple(map(whole, asked))))
+            if rest is not None and rest.forbids:
+                yield rest

@@ -1,0 +1,37 @@
+"""Describes some of the topics of a filter, for a requirement that does not concern them all."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, exactly, whole
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.prefixes import overlap
+
+
+class TopicPart(NamedTuple):
+    """Disjoint `sets` of topics, under the names that they have at `broker`."""
+
+    broker: int
+    sets: tuple[Constrained, ...]
+
+    def with_prefix_of(self, relay: Relay, server: int, published: Pattern) -> list[Constrained]:
+        """Return the sets as the broker `server` calls them. `published` is the whole filter there."""
+        old, new = relay.prefixes[self.broker], relay.prefixes[server]
+
+        def with_new_prefix(constraint: Constraint) -> Constraint:
+            places = constraint.places if overlap(constraint.strip, old) else frozenset()
+            for token in old[len(constraint.strip) :]:
+                places = constraint.pattern.step(places, token, relay.language.separator)
+            return Constraint(constraint.pattern, (*new, *constraint.strip[len(old) :]), places)
+
+        # No client can publish the prefix alone.
+        empty_topics = whole(exactly(new)), whole(exactly((*new, "")))
+        renamed = []
+        for inside, outside in self.sets:
+            renamed.append(
+                Constrained(
+                    (whole(published), *map(with_new_prefix, inside)), (*empty_topics, *map(with_new_prefix, outside))
+                )
+            )
+        return renamed

@@ -1,0 +1,189 @@
+"""Tests that every publisher and subscriber counts, whether an entry or a list declares it."""
+
+from __future__ import annotations
+
+import json
+from contextlib import nullcontext
+
+import pytest
+
+import momlint
+from tests.support.reductions import forced_reductions
+
+PROVED = ("proved", [])
+UNDELIVERED = ("failed", ["MOM803 error"])
+PART_LOST = ("not-proved", ["MOM803 warning"])
+LEAKED = ("failed", ["MOM819 error"])
+
+
+@pytest.fixture(params=["unreduced", "reduced"], autouse=True)
+def search(request):
+    with forced_reductions() if request.param == "reduced" else nullcontext():
+        yield
+
+
+def link(tail, head, *topics, **keys):
+    return {"from": tail, "to": head} | ({"topics": [*topics]} if topics else {}) | keys
+
+
+def at(**filters):
+    return [{"at": broker, "filter": pattern} for broker, pattern in filters.items()]
+
+
+def text_of(*links, **sections):
+    brokers = sorted({end for each in links for end in each.get("between") or (each["from"], each["to"])})
+    design = {"momlint": 1, "brokers": brokers, "routing": {"product": "mosquitto"}, "links": links}
+    return json.dumps(design | sections, indent=1)
+
+
+def result(*links, **sections):
+    """Return the verdict, and the errors and warnings other than unused filters."""
+    report = momlint.check_text(text_of(*links, **sections), ignore=["MOM805"])
+    found = [f"{finding.code} {finding.severity}" for finding in report.findings if finding.severity != "note"]
+    return report.verdict.status, found
+
+
+@pytest.mark.parametrize("extra", [{}, {"max_hops": 3}, {"never": ["plant"]}, {"max_latency_ms": 50}])
+@pytest.mark.parametrize(("forwarded", "expected"), [("line/#", PROVED), ("line/speed", UNDELIVERED)])
+def test_the_subscriber_of_any_entry_requires_a_publication(extra, forwarded, expected):
+    links = link("plant", "cloud", forwarded, latency_ms=1), link("lab", "cloud", latency_ms=1)
+    topics = {
+        "line/alarm": {"publishers": ["lab"], "subscribers": ["cloud"]} | extra,
+        "line/speed": {"publishers": ["plant"], "subscribers": ["cloud"]},
+    }
+    assert result(*links, topics=topics, publications=at(plant="line/alarm")) == expected
+
+
+@pytest.mark.parametrize(("budget", "expected"), [(2, PROVED), (1, ("failed", ["MOM602 error"]))])
+def test_the_budget_of_an_entry_binds_a_publication(budget, expected):
+    topics = {"alarm": {"publishers": ["lab"], "subscribers": ["cloud"], "max_hops": budget}}
+    links = link("plant", "lab"), link("lab", "cloud")
+    assert result(*links, topics=topics, publications=at(plant="alarm")) == expected
+
+
+@pytest.mark.parametrize(("published", "expected"), [("line/alarm", UNDELIVERED), ("line/#", PART_LOST)])
+def test_a_wider_publication_does_not_hide_a_loss(published, expected):
+    lists = {
+        "publications": at(leeds="line/#", york=published) + at(york="line/status"),
+        "subscriptions": at(hq="line/alarm") + at(hq="line/status"),
+    }
+    assert result(link("leeds", "hq"), link("york", "hq", "line/status"), **lists) == expected
+    assert result(link("leeds", "hq"), link("york", "hq", "line/status", "line/alarm"), **lists) == PROVED
+
+
+@pytest.mark.parametrize(
+    ("published", "forwarded", "expected"),
+    [("line/#", "line/#", PROVED), ("line/#", "line/speed", PART_LOST), ("line/speed", "line/speed", PROVED)],
+)
+def test_a_link_must_not_drop_a_part_that_its_prefix_would_deliver(published, forwarded, expected):
+    renaming = link("leeds", "hq", {"filter": forwarded, "add": "leeds/"})
+    assert result(renaming, publications=at(leeds=published), subscriptions=at(hq="leeds/#")) == expected
+
+
+def test_the_warning_offers_to_narrow_the_publication():
+    renaming = link("leeds", "hq", {"filter": "line/speed", "add": "leeds/"})
+    report = momlint.check_text(text_of(renaming, publications=at(leeds="line/#"), subscriptions=at(hq="leeds/#")))
+    (warning,) = (finding for finding in report.findings if finding.code == "MOM803")
+    assert "narrow its publication" in warning.help
+
+
+def test_a_renamed_publication_must_arrive_under_every_choice():
+    renamed, choice = {"filter": "line/#", "add": "site/"}, {"group": "hubs"}
+    links = [link("leeds", hub, renamed, choice=choice) for hub in ("east", "west")] + [link("east", "cloud")]
+    lists = {"publications": at(leeds="line/speed"), "subscriptions": at(cloud="site/#")}
+    assert result(*links, **lists) == UNDELIVERED
+    assert result(*links, link("west", "cloud"), **lists) == PROVED
+
+
+@pytest.mark.parametrize(("forwarded", "expected"), [("md/#", PROVED), ("md/us/#", UNDELIVERED)])
+def test_an_unrelated_rewrite_keeps_what_a_wildcard_subscriber_requires(forwarded, expected):
+    links = link("fra", "lon"), link("lon", "nyc", forwarded), link("plant", "lon", {"filter": "#", "add": "site/"})
+    topics = {
+        "md/eu": {"publishers": ["fra"], "subscribers": ["lon"]},
+        "md/#": {"subscribers": ["nyc"]},
+        "line": {"publishers": ["plant"], "subscribers": ["lon"], "arrives_as": "site/line"},
+    }
+    assert result(*links, topics=topics) == expected
+
+
+SECRET = {"recipes/#": {"publishers": ["leeds"], "subscribers": ["lab"], "never": ["cloud"]}}
+CAKE = {"publishers": ["york"], "subscribers": ["lab"]}
+TO_THE_LAB = link("leeds", "lab"), link("york", "lab")
+
+
+@pytest.mark.parametrize(
+    "sections",
+    [{"topics": SECRET | {"recipes/cake": CAKE}}, {"topics": SECRET, "publications": at(york="recipes/cake")}],
+    ids=["entry", "publication"],
+)
+def test_never_binds_a_second_publisher(sections):
+    assert result(*TO_THE_LAB, link("york", "cloud"), **sections) == LEAKED
+    assert result(*TO_THE_LAB, link("york", "cloud", "status"), **sections) == PROVED
+
+
+def test_never_allows_a_delivery_that_another_entry_requires():
+    topics = SECRET | {"recipes/cake": CAKE | {"subscribers": ["lab", "cloud"]}}
+    assert result(*TO_THE_LAB, link("york", "cloud"), topics=topics) == PROVED
+
+
+@pytest.mark.parametrize(("subscribed", "expected"), [("recipes/cake", PROVED), ("#", LEAKED)])
+def test_only_a_subscription_within_its_filter_is_an_exception_to_never(subscribed, expected):
+    lists = {"publications": at(york="recipes/cake") + at(york="status"), "subscriptions": at(cloud=subscribed)}
+    lists["subscriptions"] += at(cloud="status")
+    assert result(*TO_THE_LAB, link("york", "cloud"), topics=SECRET, **lists) == expected
+
+
+@pytest.mark.parametrize(("direct_ms", "expected"), [(1, PROVED), (100, ("failed", ["MOM602 error"]))])
+def test_the_kept_copy_must_meet_both_budgets(direct_ms, expected):
+    links = (
+        link("plant", "cloud", deduplicated=True, latency_ms=direct_ms),
+        link("plant", "relay", latency_ms=1),
+        link("relay", "cloud", deduplicated=True, latency_ms=1),
+    )
+    topics = {"alarm": {"publishers": ["plant"], "subscribers": ["cloud"], "max_hops": 1, "max_latency_ms": 5}}
+    assert result(*links, topics=topics) == expected
+
+
+@pytest.mark.parametrize(
+    "sections",
+    [
+        {"topics": {"sales": {"publishers": ["kiosk"], "subscribers": ["office"]}}},
+        {"publications": at(kiosk="sales"), "subscriptions": at(office="sales")},
+    ],
+    ids=["entry", "lists"],
+)
+def test_an_unprotected_end_does_not_excuse_a_cut_of_the_core(sections):
+    failures = {"tolerate": "single-link", "unprotected": ["kiosk"]}
+    chain = {"between": ["office", "east"]}, {"between": ["kiosk", "east"]}
+    assert result(*chain, failures=failures, **sections) == ("not-proved", ["MOM510 warning"])
+    assert result({"between": ["kiosk", "office"]}, failures=failures, **sections) == PROVED
+
+
+def test_a_declared_publisher_at_an_external_broker_is_checked_for_duplicates():
+    sections = {
+        "brokers": {"partner": {"external": True}, "hub": {}},
+        "topics": {"orders": {"publishers": ["partner"], "subscribers": ["hub"]}},
+    }
+    twice = link("partner", "hub", id="first"), link("partner", "hub", id="second")
+    assert result(*twice, **sections)[1] == ["MOM804 warning"]
+    assert result(twice[0], **sections) == PROVED
+
+
+def test_trace_adds_the_prefix_of_the_publishers_broker(run, folder):
+    stripping = link("rabbit", "hub", {"filter": "amq/topic/line/#", "strip": "amq/topic/"})
+    topics = {"line/speed": {"publishers": ["rabbit"], "subscribers": ["hub"]}}
+    brokers = {"rabbit": {"prefix": "amq/topic/"}, "hub": {}}
+    (folder / "design.yaml").write_text(text_of(stripping, brokers=brokers, topics=topics))
+    assert run("check", "design.yaml").code == 0
+    for topic, code in [("line/speed", 0), ("amq/topic/line/speed", 0), ("yard/speed", 1)]:
+        assert run("trace", "design.yaml", "--from", "rabbit", "--to", "hub", "--topic", topic).code == code
+
+
+@pytest.mark.parametrize(("forwarded", "code"), [("line/#", 0), ("lines/#", 1)])
+def test_diff_fails_if_a_new_publication_misses_a_subscription(run, folder, forwarded, code):
+    old = text_of(link("leeds", "hq"), publications=at(leeds="line/#"), subscriptions=at(hq="#"))
+    lists = {"publications": at(leeds="line/#", hull="line/#"), "subscriptions": at(hq="#")}
+    for name, text in [("old", old), ("new", text_of(link("leeds", "hq"), link("hull", "hq", forwarded), **lists))]:
+        (folder / name).mkdir()
+        (folder / name / "topology.yaml").write_text(text)
+    assert run("diff", "old/topology.yaml", "new/topology.yaml").code == code
