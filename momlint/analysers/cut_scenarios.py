@@ -19,6 +19,8 @@ class CutRoutes(NamedTuple):
     topic: str | None
     publishers: tuple[str, ...]
     subscriber: str
+    #: The keys of the entries of ``topics`` that require the routes, unless `topic` is that key.
+    entries: tuple[str, ...] | None = None
 
 
 def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
@@ -35,6 +37,7 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
         publishers_of.setdefault(cut.subscriber, set()).add(cut.publishers)
     pairs = sum(len(set().union(*publishers)) for publishers in publishers_of.values())
     topics = tuple(dict.fromkeys(cut.topic for cut in cuts if cut.topic is not None))
+    entries = (key for cut in cuts for key in ((cut.topic,) if cut.entries is None else cut.entries))
     return Draft(
         "MOM506",
         colour.place.key,
@@ -42,7 +45,7 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
         help="add a link around this failure, or accept the cut with `# momlint: ignore[MOM506]` on this line",
         label=f"leaves no path for {counted(pairs, 'pair')} of working brokers",
         witness=Witness(colour=colour.name),
-        affected=Affected(topics, pairs),
+        affected=Affected(tuple(key for key in dict.fromkeys(entries) if key is not None), pairs),
         data={
             "colour": colour.name,
             "publishers": tuple(dict.fromkeys(name for publishers, _ in groups for name in publishers)),
@@ -73,7 +76,7 @@ def _clause(publishers: Sequence[str], subscribers: Sequence[str], topics: Seque
 def _grouped(cuts: Iterable[CutRoutes]) -> dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]]:
     """Return the topics of each group of publishers and subscribers between which every route is cut."""
     subscribers_of: dict[tuple[str | None, tuple[str, ...]], dict[str, None]] = {}
-    for topic, publishers, subscriber in cuts:
+    for topic, publishers, subscriber, _ in cuts:
         subscribers_of.setdefault((topic, publishers), {})[subscriber] = None
     groups: dict[tuple[tuple[str, ...], tuple[str, ...]], list[str]] = {}
     for (topic, publishers), subscribers in subscribers_of.items():

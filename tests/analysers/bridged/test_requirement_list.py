@@ -169,6 +169,25 @@ def test_a_declared_publisher_at_an_external_broker_is_checked_for_duplicates():
     assert result(twice[0], **sections) == PROVED
 
 
+def test_a_cut_fails_only_the_entries_that_require_the_route():
+    sections = {
+        "topics": {
+            "a/y": {"publishers": ["a"], "subscribers": ["b"]},
+            "b/#": {"publishers": ["a"], "subscribers": ["b"]},
+            "far": {"topic": "b/#", "subscribers": ["c"]},
+        },
+        "publications": at(a="a/y"),
+        "subscriptions": at(c="a/y"),
+        "colours": {"red": ["b->c"]},
+    }
+    verdict = momlint.check_text(text_of(link("a", "b"), link("b", "c"), **sections)).verdict
+    assert {entry.topic: entry.state for entry in verdict.requirements} == {
+        "a/y": "holds",
+        "b/#": "holds",
+        "far": "fails",
+    }
+
+
 def test_trace_adds_the_prefix_of_the_publishers_broker(run, folder):
     stripping = link("rabbit", "hub", {"filter": "amq/topic/line/#", "strip": "amq/topic/"})
     topics = {"line/speed": {"publishers": ["rabbit"], "subscribers": ["hub"]}}

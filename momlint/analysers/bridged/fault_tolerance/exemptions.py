@@ -193,8 +193,12 @@ def cut_routes(scenario: Scenario, exempt: Exempt, normal: ScenarioExemptions) -
     cuts = []
     for owner, publishers, subscriber in exempt.cut:
         if connected := publishers & normal.sources[subscriber.broker]:
-            topic = owner if isinstance(owner, str) else relay.wanted[owner].name
-            cuts.append(CutRoutes(topic, publisher_names(connected), serving(subscriber.broker, moved.subscribers)))
+            ends = publisher_names(connected), serving(subscriber.broker, moved.subscribers)
+            if isinstance(owner, str):
+                cuts.append(CutRoutes(owner, *ends))
+            else:
+                need = relay.wanted[owner]
+                cuts.append(CutRoutes(need.name, *ends, entries=() if need.entry is None else (need.entry,)))
     return cuts
 
 
