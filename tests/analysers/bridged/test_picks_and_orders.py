@@ -134,3 +134,31 @@ def test_z3_catches_a_duplicate_that_is_taken_for_a_rival(monkeypatch, is_dedupl
         text = text.replace('between: ["hub-*", "hub-*"], deduplicated: true', "from: [hub-a, hub-b], to: hub-c")
     monkeypatch.setattr(graph, "drop_rivals", all_rivals)
     assert "MOM902" in codes(text)
+
+
+PARALLEL = """\
+momlint: 1
+brokers: [plant, hub]
+routing: {protocol: relay, guard: {once: true}}
+topics:
+  orders: {publishers: [plant], subscribers: [hub]}
+links:
+  - {id: first, from: plant, to: hub, choice: {group: lines}}
+  - {id: second, from: plant, to: hub, choice: {group: lines}}
+"""
+
+
+def test_once_applies_only_to_the_picked_links():
+    assert check(PARALLEL).verdict.status is Status.PROVED
+    assert check(PARALLEL + "  - {id: third, from: plant, to: hub}\n").verdict.status is Status.PROVED
+
+
+def test_a_parallel_link_replaces_one_that_is_not_picked():
+    text = PARALLEL.replace("{group: lines}", "{group: own, optional: true}", 1)
+    assert check(text).verdict.status is Status.PROVED
+    # Only the pick of `spare` leaves `second` in use.
+    text = PARALLEL.replace("hub]\n", "hub, spare]\n", 1).replace("hub, choice: {group: lines}}\n", "hub}\n")
+    text = text.replace("first, from: plant, to: hub}", "first, from: plant, to: hub, choice: {group: lines}}")
+    text += "  - {from: plant, to: spare, choice: {group: lines}}\n  - {from: spare, to: hub}\n"
+    (finding,) = check(text).findings
+    assert finding.witness.paths == ("plant → hub", "plant → spare → hub")

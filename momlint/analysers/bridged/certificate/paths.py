@@ -242,7 +242,8 @@ class _Route(NamedTuple):
         if self.relay.guards[arc.tail].once and not arc.forgets:
             # An earlier link to the same broker may take the place of this one.
             parallel = (self.relay.arcs[other] for other in self.parallel[arc.tail, arc.head])
-            earlier = (other for other in parallel if other.link < arc.link)
+            together = (other for other in parallel if not (arc.choice and arc.choice.excludes(other.choice)))
+            earlier = (other for other in together if other.link < arc.link)
             for entry in (entry for other in earlier for entry in other.entries if not entry.deny):
                 taken, unmatched = self._split(unmatched, entry.pattern)
                 if taken:

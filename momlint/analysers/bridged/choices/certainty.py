@@ -23,6 +23,7 @@ from typing import NamedTuple, TypeVar
 from momlint.analysers.bridged.model.delays import Time
 from momlint.analysers.bridged.model.forks import Fork
 from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.analysers.bridged.search.nodes import groups_of
 from momlint.analysers.bridged.search.states import Group, Junction, Move, Path, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, TopicClass
 from momlint.base.phrasing import phrase
@@ -86,6 +87,8 @@ class Certainty:
         self._states: dict[Junction, list[int]] = defaultdict(list)
         for state, junction in enumerate(graph.junctions):
             self._states[junction].append(state)
+        #: The fork of each arc, by junction.
+        self._forks = {junction: _forks_of(relay, junction) for junction in self._states}
         self._solve()
 
     def reached(self, state: int, limit: int | None = None) -> int:
@@ -126,11 +129,14 @@ class Certainty:
                 uncertain.append((state, step))
             state = next(move.target for move in self._moves(state) if move.passed == step)
         state, step = uncertain[-1]
-        fork = self._relay.forks.of_arc[step.arc]
+        fork = self._forks[self._graph.junctions[state]][step.arc]
+        if step.unless:
+            return _diversion(self._relay, min(step.unless), 0, is_rival=True)
         if fork.optional:
             return _diversion(self._relay, step.arc, step.entry, is_rival=False)
         arriving = {move.passed.arc for move in self._moves(state) if self._reached[move.target] >> target & 1}
-        rival = next(arcs[0] for arcs in fork.alternatives if arriving.isdisjoint(arcs))
+        rivals = next(arcs for arcs in fork.alternatives if arriving.isdisjoint(arcs))
+        rival = next((arc for arc in rivals if self._relay.arcs[arc].choice), step.arc)
         return _diversion(self._relay, rival, 0, is_rival=True)
 
     def _solve(self) -> None:
@@ -162,13 +168,13 @@ class Certainty:
 
     def _new_targets(self, junction: Junction) -> Iterator[tuple[int, int]]:
         """Yield the states of a junction whose moves are certain to reach further targets, with those targets."""
-        relay = self._relay
+        relay, of_arc = self._relay, self._forks[junction]
         groups: dict[Group, int] = defaultdict(int)
         forked: dict[int, list[tuple[Group, int]]] = defaultdict(list)
         for move in junction.moves:
             arc = move.passed.arc
             targets = self._nearer.get((move.target, self._length(relay.arcs[arc])), 0)
-            if arc not in relay.forks.of_arc:
+            if arc not in of_arc:
                 groups[move.group] |= targets
             elif targets:
                 forked[arc].append((move.group, targets))
@@ -177,7 +183,7 @@ class Certainty:
         for targets in groups.values():
             twice |= once & targets
             once |= targets
-        forks = self._binding_forks(forked)
+        forks = _binding_forks(of_arc, forked)
         for state in self._states[junction]:
             barred = self._graph.barred[state]
             targets = (once ^ groups.get(barred, 0)) | twice
@@ -195,11 +201,6 @@ class Certainty:
             if new := targets & ~self._reached[state]:
                 yield state, new
 
-    def _binding_forks(self, arcs: Iterable[int]) -> list[Fork]:
-        """Return the forks of some arcs that must give a copy to an alternative."""
-        of_arc = self._relay.forks.of_arc
-        return [fork for fork in dict.fromkeys(of_arc[arc] for arc in arcs if arc in of_arc) if not fork.optional]
-
     def _moves(self, state: int) -> list[Move]:
         """Return the moves that split horizon allows from a state."""
         return [move for move in self._graph.junctions[state].moves if move.group != self._graph.barred[state]]
@@ -212,6 +213,7 @@ class Certainty:
         """Return one move without a fork, or one for each alternative of a fork with the slowest last."""
         relay, state_gain = self._relay, self._gain(state, target)
         assert state_gain is not None
+        of_arc = self._forks[self._graph.junctions[state]]
         nearest: dict[int, tuple[Time, Move]] = {}
         for move in self._moves(state):
             arc, gain = move.passed.arc, self._gain(move.target, target)
@@ -220,14 +222,30 @@ class Certainty:
             distance = gain.distance + self._length(relay.arcs[arc])
             if distance > state_gain.distance:
                 continue
-            if arc not in relay.forks.of_arc:
+            if arc not in of_arc:
                 return [move]
             nearest[arc] = distance, move
-        forks = self._binding_forks(nearest)
+        forks = _binding_forks(of_arc, nearest)
         # Take the first fork that has a suitable move in every alternative.
         fork = next(fork for fork in forks if not any(map(nearest.keys().isdisjoint, fork.alternatives)))
         best = (min(nearest[arc] for arc in arcs if arc in nearest) for arcs in fork.alternatives)
         return [move for _, move in sorted(best)]
+
+
+def _forks_of(relay: Relay, junction: Junction) -> Mapping[int, Fork]:
+    """Return the fork of each arc. A junction has a fork of its own if ``once`` makes a move depend on a pick."""
+    steps = [move.passed for move in junction.moves if move.passed.unless]
+    if not steps:
+        return relay.forks.of_arc
+    group = groups_of(relay, steps)[steps[0].arc]
+    alternatives = tuple(arcs for arcs in group.alternatives if arcs not in group.depriving)
+    fork = Fork(relay.arcs[steps[0].arc].tail, alternatives, optional=() in alternatives)
+    return relay.forks.of_arc | {arc: fork for arcs in group.alternatives for arc in arcs}
+
+
+def _binding_forks(of_arc: Mapping[int, Fork], arcs: Iterable[int]) -> list[Fork]:
+    """Return the forks of some arcs that must give a copy to an alternative."""
+    return [fork for fork in dict.fromkeys(of_arc[arc] for arc in arcs if arc in of_arc) if not fork.optional]
 
 
 def located(cause: ChoiceCause, place: Place) -> Diversion:

@@ -7,6 +7,7 @@ link) belongs to a fork if it has a `Choice`. The arcs of one broker with the sa
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from itertools import chain, product
 from typing import NamedTuple
 
 from momlint.model.facts.choices import Choice
@@ -64,6 +65,41 @@ class Forks:
         for choices in members.values():
             if len((choice_group := _group_of(choices)).alternatives) > 1:
                 self.groups.update(dict.fromkeys(choices, choice_group))
+
+    def replacing(self, arc: int, earlier: Iterable[int]) -> frozenset[int] | None:
+        """Return those of some `earlier` parallel arcs that a broker may pick with an arc, or None if it must pick one.
+
+        With ``once``, it then uses the earlier arc instead.
+        """
+        own, together = self.groups.get(arc), set()
+        for other in earlier:
+            group = self.groups.get(other)
+            if group is None or (group == own and any({arc, other} <= {*arcs} for arcs in group.alternatives)):
+                return None
+            if group != own:
+                together.add(other)
+                if not any(map(together.isdisjoint, group.alternatives)):
+                    return None
+        return frozenset(together)
+
+    def groups_with(self, unless: Mapping[int, frozenset[int]]) -> Mapping[int, ChoiceGroup]:
+        """Return `groups` for a copy that takes some arcs only if the broker picks none of their arcs in `unless`.
+
+        All groups that this couples become one. Its alternatives may overlap.
+        """
+        if not unless:
+            return self.groups
+        coupled = sorted({*unless, *chain(*unless.values())})
+        groups = [*dict.fromkeys(self.groups[arc] for arc in coupled if arc in self.groups)]
+        always = [arc for arc in coupled if arc not in self.groups]
+        deprives: dict[tuple[int, ...], bool] = {}
+        for picks in product(*(group.alternatives for group in groups)):
+            picked = {*always, *chain(*picks)}
+            sent = tuple(arc for arc in sorted(picked) if picked.isdisjoint(unless.get(arc, ())))
+            is_depriving = any(arcs in group.depriving for arcs, group in zip(picks, groups, strict=True))
+            deprives[sent] = is_depriving and deprives.get(sent, True)
+        joint = ChoiceGroup(tuple(deprives), frozenset(arcs for arcs in deprives if deprives[arcs]))
+        return self.groups | dict.fromkeys(chain(*joint.alternatives), joint)
 
 
 def _group_of(choices: Mapping[int, Choice]) -> ChoiceGroup:

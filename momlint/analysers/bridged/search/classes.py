@@ -363,6 +363,8 @@ class Classes:
 
         Hop limits are ignored, because subscriptions have separate limits.
         """
+        # The demand for a topic that keeps growing comes from beyond the last step of the class.
+        longest = self._limits.longest + (self._limits.straight if topic_class.deep else 0)
         steps: dict[tuple[int, Rewritten], tuple[Passed, ...]] = {}
         waiting = [(origin, Rewritten()) for origin in origins]
         while waiting:
@@ -372,7 +374,7 @@ class Classes:
             passed = []
             for number in self.scope.arcs(broker, topic_class.prefix(topic)):
                 forwarded = self._forward(topic_class, number, topic)
-                if forwarded is not None and not topic_class.exceeds(forwarded[1], self._limits.longest):
+                if forwarded is not None and not topic_class.exceeds(forwarded[1], longest):
                     passed.append(Passed(number, *forwarded))
                     waiting.append((self.relay.arcs[number].head, forwarded[1]))
             steps[place] = tuple(passed)

@@ -9,6 +9,7 @@ memory, and `orders` adds it. They ignore choices too, and `rivals` corrects the
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -130,18 +131,21 @@ def sends(relay: Relay, topic_class: TopicClass, copy: Copy, guards: Guards) -> 
     """Yield each step over which a broker forwards `copy`, with the resulting copy."""
     guard = relay.guards[copy.broker]
     only_to_clients = copy.link != NO_LINK and not guard.passes_on
-    carried: dict[Spot, int] = {}
+    parallel: dict[Spot, list[int]] = defaultdict(list)
     for passed in topic_class.steps[copy.broker, copy.topic]:
         arc = relay.arcs[passed.arc]
         if only_to_clients and not arc.is_client:
             continue
         if guards.hops and arc.max_hops is not None and relay.counted(arc, copy.hops) + 1 > arc.max_hops:
             continue
-        is_first_link = (
-            not guard.once or arc.forgets or carried.setdefault((arc.head, passed.topic), passed.arc) == passed.arc
-        )
-        if not is_first_link:
-            continue
+        if guard.once and not arc.forgets:
+            earlier = parallel[arc.head, passed.topic]
+            earlier.append(passed.arc)
+            if earlier[0] != passed.arc:
+                unless = relay.forks.replacing(passed.arc, earlier[: earlier.index(passed.arc)])
+                if unless is None:
+                    continue
+                passed = passed._replace(unless=unless)  # noqa: PLW2901 - the same step, with its condition
         # Split horizon stops a copy from leaving over the connection or link on which it arrived.
         if copy.link != NO_LINK and (
             (guard.split == "connection" and arc.connection == copy.connection)

@@ -9,7 +9,7 @@ those is accepted. The search of orders then covers the picks too.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -62,6 +62,35 @@ def nodes_from(relay: Relay, states: StateGraph, start: int) -> tuple[list[Node]
     return nodes, graph
 
 
+def is_choice(relay: Relay, move: Move) -> bool:
+    """Return whether a pick decides if a copy takes a move."""
+    return move.passed.arc in relay.forks.groups or bool(move.passed.unless)
+
+
+def has_choice(relay: Relay, graph: StateGraph) -> bool:
+    """Return whether a pick decides any move of a graph."""
+    moves = (move for junction in set(graph.junctions) for move in junction.moves)
+    return relay.has_choices and any(is_choice(relay, move) for move in moves)
+
+
+def groups_of(relay: Relay, steps: Iterable[Passed]) -> Mapping[int, ChoiceGroup]:
+    """Return the group of each arc that a broker need not use, among some steps of one copy."""
+    return relay.forks.groups_with({step.arc: step.unless for step in steps if step.unless})
+
+
+def split_by_group(relay: Relay, moves: Sequence[Move]) -> tuple[list[Move], dict[ChoiceGroup, list[Move]]]:
+    """Split the moves of one copy into those that it always takes, and those of each group."""
+    groups = groups_of(relay, (move.passed for move in moves))
+    always: list[Move] = []
+    by_group: dict[ChoiceGroup, list[Move]] = defaultdict(list)
+    for move in moves:
+        if move.passed.arc in groups:
+            by_group[groups[move.passed.arc]].append(move)
+        else:
+            always.append(move)
+    return always, by_group
+
+
 def only_moves_to(graph: StateGraph, is_kept: Callable[[int], bool]) -> StateGraph:
     """Return a graph with the same nodes, and only the moves to some of them."""
     narrowed = StateGraph()
@@ -85,9 +114,9 @@ class _PickGraph:
 
     def __init__(self, relay: Relay, nodes: Sequence[Node], graph: StateGraph) -> None:
         self.nodes, self.graph = [nodes[0]], StateGraph()
-        self._groups, self._given_nodes, self._given = relay.forks.groups, nodes, graph
+        self._relay, self._given_nodes, self._given = relay, nodes, graph
         junctions = set(graph.junctions)
-        choosing = {junction for junction in junctions if any(map(self._is_choice, junction.moves))}
+        choosing = {junction for junction in junctions if any(is_choice(relay, move) for move in junction.moves)}
         self._separate = _leading_to(choosing, nodes, graph)
         #: The junctions whose moves lead to other nodes for each sender.
         self._private = choosing.union(
@@ -98,9 +127,6 @@ class _PickGraph:
         self._copied: dict[int, int] = {0: 0}
         self._picked: dict[int, list[Move]] = {}
         self._build()
-
-    def _is_choice(self, move: Move) -> bool:
-        return move.passed.arc in self._groups
 
     def _build(self) -> None:
         shared: dict[Junction, Junction] = defaultdict(Junction)
@@ -118,12 +144,8 @@ class _PickGraph:
 
     def _own_moves(self, sender: int, moves: Sequence[Move]) -> Iterator[Move]:
         """Yield the moves of a node. Those of a choice lead to pick nodes."""
-        by_group: dict[ChoiceGroup, list[Move]] = defaultdict(list)
-        for move in moves:
-            if self._is_choice(move):
-                by_group[self._groups[move.passed.arc]].append(move)
-            else:
-                yield self._redirected(move, sender)
+        always, by_group = split_by_group(self._relay, moves)
+        yield from (self._redirected(move, sender) for move in always)
         state, message, *_ = self.nodes[sender]
         for group, offered in by_group.items():
             for picked, deprives in _alternatives(group, offered):

@@ -20,7 +20,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.search.nodes import Node, nodes_from, with_picks
+from momlint.analysers.bridged.search.nodes import Node, has_choice, nodes_from, with_picks
 from momlint.analysers.bridged.search.states import Group, Junction, Move, Path, Spot, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, Rewritten
 
@@ -72,9 +72,7 @@ class Orders:
     @cached_property
     def with_picks(self) -> Orders:
         """Return the orders in which each copy takes one alternative of each choice. Raises `TooLarge`."""
-        groups = self._relay.forks.groups if self._relay.has_choices else {}
-        arcs = (move.passed.arc for junction in set(self.graph.junctions) for move in junction.moves)
-        if self._has_picks or not groups or groups.keys().isdisjoint(arcs):
+        if self._has_picks or not has_choice(self._relay, self.graph):
             return self
         return Orders(self._relay, *self._states, has_picks=True)
 

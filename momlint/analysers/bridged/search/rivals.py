@@ -6,11 +6,12 @@ exclude each other, so they are not duplicates. Arrivals and loops need only one
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Sequence
 
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.search.copy_counts import MAX_COPIES, CopyCounts, WorstOrders
+from momlint.analysers.bridged.search.nodes import groups_of, has_choice, split_by_group
 from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.states import Move, Path, Spot, StateGraph
 
@@ -23,8 +24,7 @@ def drop_rivals(
     Pass the `orders` if the message may cross a ``deduplicated`` link. Raises `TooLarge`.
     """
     repeated = [spot for spot, copies in counts.arrivals.items() if copies > 1]
-    arcs = (move.passed.arc for junction in set(graph.junctions) for move in junction.moves)
-    if not repeated or relay.forks.groups.keys().isdisjoint(arcs):
+    if not (repeated and has_choice(relay, graph)):
         return
     copies = _Copies(relay, graph, spots)
     for spot in repeated:
@@ -61,8 +61,10 @@ def _are_rivals(relay: Relay, first: Path, second: Path) -> bool:
     """Return whether two paths first differ at two alternatives of one choice."""
     for step, other in zip(first, second, strict=False):
         if step != other:
-            choice = relay.arcs[step.arc].choice
-            return choice is not None and choice.excludes(relay.arcs[other.arc].choice)
+            groups = groups_of(relay, (step, other))
+            if step.arc not in groups or groups[step.arc] != groups.get(other.arc):
+                return False
+            return not any(step.arc in arcs and other.arc in arcs for arcs in groups[step.arc].alternatives)
     return False
 
 
@@ -104,10 +106,9 @@ class _Copies:
         def copies(moves: Sequence[Move]) -> int:
             return sum(most[move.target] for move in moves)
 
-        groups: dict[str | None, dict[str, list[Move]]] = defaultdict(lambda: defaultdict(list))
-        for move in self._moves[state]:
-            if most[move.target]:
-                choice = self._relay.arcs[move.passed.arc].choice
-                group, alternative = (None, "") if choice is None else (choice.group, choice.alternative)
-                groups[group][alternative].append(move)
-        return [move for alternatives in groups.values() for move in max(alternatives.values(), key=copies)]
+        best, by_group = split_by_group(self._relay, [move for move in self._moves[state] if most[move.target]])
+        for group, moves in by_group.items():
+            best += max(
+                ([move for move in moves if move.passed.arc in arcs] for arcs in group.alternatives), key=copies
+            )
+        return best

@@ -75,13 +75,15 @@ def coinciding(example: Tokens, places: Iterable[tuple[Hashable, Rewritten]]) ->
 class Passed(NamedTuple):
     """A forwarding step: the link, its matching filter, and the topic after remapping.
 
-    `nth` numbers the copies from 0 if the arc carries several.
+    `nth` numbers the copies from 0 if the arc carries several. If the broker picks one of the arcs in `unless`, it
+    does not take this step, because of ``once``. Only `sends` sets that field.
     """
 
     arc: int
     entry: int
     topic: Rewritten
     nth: int = 0
+    unless: frozenset[int] = frozenset()
 
 
 class NarrowingSet:

@@ -19,6 +19,8 @@ from momlint.analysers.bridged.model.forks import Fork
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.ports import TopicFamily
 from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
+from momlint.analysers.solving.limits import GaveUp
+from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
 
 Place: TypeAlias = tuple[int, Rewritten]
@@ -259,8 +261,20 @@ def _hops(
             parallel.append(step)
             first_on_arc = [other.arc for other in parallel].index(step.arc)
             rivals = tuple(parallel[:first_on_arc])
+            if rivals and relay.has_choices:
+                rivals = _picked_with(relay, arc, rivals)
         if (spare or not rivals) and (after := _cross(relay, arc, memory)) is not None:
             yield _group(relay, arc), UnrolledHop(step, rivals), target, after
+
+
+def _picked_with(relay: Relay, arc: Arc, earlier: Sequence[Passed]) -> tuple[Passed, ...]:
+    """Return the earlier parallel steps that an arc does not exclude. Raises `GaveUp` if other picks decide them."""
+    together = tuple(step for step in earlier if not (arc.choice and arc.choice.excludes(relay.arcs[step.arc].choice)))
+    choices = [relay.arcs[step.arc].choice if step.arc in relay.forks.groups else None for step in together]
+    own_group = arc.choice and arc.choice.group
+    if choices and all(choice is not None and choice.group != own_group for choice in choices):
+        raise GaveUp(phrase("pick-decides-precedence"))
+    return together
 
 
 def _is_spent(arc: Arc, memory: _Memory) -> bool:

@@ -160,7 +160,8 @@ def _rules(export: Export, identities: dict[str, int]) -> Iterator[_Rule]:
             is_open = export.table(("node", "colour", "demand", "name"), demanded)
         rivals = []
         if guard.once and not arc.forgets:
-            rivals = [other.number for other in parallel[arc.tail, arc.head] if other.index != link.index]
+            earlier = (other for other in parallel[arc.tail, arc.head] if other.index != link.index)
+            rivals = [other.number for other in earlier if not (arc.choice and arc.choice.excludes(other.arc.choice))]
             parallel[arc.tail, arc.head].append(link)
         barred = [
             (other.number,)

@@ -26,7 +26,7 @@ from momlint.analysers.bridged.matching.patterns import (
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.model.scenarios import Scenario, scenario_in
-from momlint.analysers.bridged.search.classes import Classes, TopicClass
+from momlint.analysers.bridged.search.classes import Classes, Passed, TopicClass
 from momlint.analysers.bridged.search.following import with_demand
 from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, sends
 from momlint.analysers.temporal.formula import (
@@ -72,6 +72,10 @@ class SpecMessage(NamedTuple):
         """Return the example topic as the source's clients call it."""
         example, prefix = self.found.example, self.relay.prefixes[self.source]
         return self.relay.language.text(example[len(prefix) :] if example[: len(prefix)] == prefix else example)
+
+    def sends(self, copy: Copy) -> list[tuple[Passed, Copy]]:
+        """Return the steps of a copy. `found` has only picked or open links, so ``once`` takes the first of them."""
+        return [(step, after) for step, after in sends(self.relay, self.found, copy, Guards()) if not step.unless]
 
 
 class SpecCase(NamedTuple):
@@ -213,7 +217,7 @@ class CopyStates:
         heads: list[int] = []
         for state, copy in enumerate(self.states):
             successors = set()
-            for _, after in sends(message.relay, message.found, copy, Guards()):
+            for _, after in message.sends(copy):
                 if after.spot in message.found.deep:
                     self.grows = True
                     continue

@@ -19,7 +19,6 @@ import numpy as np
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.forks import Fork
 from momlint.analysers.bridged.search.classes import Rewritten
-from momlint.analysers.bridged.search.graph import Guards, sends
 from momlint.analysers.bridged.specifications.paths import CopyStates, SpecMessage
 from momlint.analysers.temporal.formula import BooleanOperation, Formula, Not, TemporalOperation
 from momlint.analysers.temporal.ltl import refute_ltl
@@ -88,8 +87,7 @@ class _OpenCopies(CopyStates):
         #: The decisions of each state, as the successors under each outcome. The first has only one outcome.
         self._decisions: list[list[list[list[int]]]] = []
         for copy in self.states:
-            sent = sends(message.relay, message.found, copy, Guards())
-            moves = [(step.arc, numbers[after]) for step, after in sent if after in numbers]
+            moves = [(step.arc, numbers[after]) for step, after in message.sends(copy) if after in numbers]
             is_open = {arc: arc in forks and (forks[arc], copy.topic) not in picks for arc, _ in moves}
             decisions = [[[after for arc, after in moves if not is_open[arc]]]]
             for fork in dict.fromkeys(forks[arc] for arc in is_open if is_open[arc]):

@@ -96,7 +96,10 @@ def decide(
 
 def _replay(message: SpecMessage, copies: CopyStates) -> None:
     """Follow a message with the forwarding rules of the SMT engine. Raise `ReplayError` if it goes elsewhere."""
-    _, places, _ = unroll(message.relay, message.found, [(message.source, Rewritten())])
+    try:
+        _, places, _ = unroll(message.relay, message.found, [(message.source, Rewritten())])
+    except GaveUp:
+        return  # Those rules do not cover the message, so the cross-check has counted it as not confirmed.
     if set(places) != {copy.spot for copy in copies.states[1:]}:
         raise ReplayError(phrase("spec-not-replayed", topic=message.topic, source=message.relay.names[message.source]))
 

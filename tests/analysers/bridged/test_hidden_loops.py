@@ -1,0 +1,28 @@
+"""Checks that loops and duplicates are found behind on-demand links and at external brokers."""
+
+from __future__ import annotations
+
+import pytest
+
+import momlint
+
+
+def codes(text: str) -> list[str]:
+    return [finding.code for finding in momlint.check_text(text, "t.yaml", ignore=["MOM501"]).findings]
+
+
+@pytest.mark.parametrize(("demand_hops", "expected"), [(2, ["MOM807"]), (1, [])])
+def test_a_topic_grows_over_an_on_demand_link(demand_hops, expected):
+    """The link from `hub` always forwards, so it creates demand for each longer topic, two links from `spoke`."""
+    text = f"""\
+momlint: 1
+brokers: [hub, spoke, edge]
+routing: {{protocol: relay}}
+links:
+  - {{from: hub, to: spoke}}
+  - {{from: spoke, to: edge, topics: [{{filter: "#", add: p/}}], demand_hops: {demand_hops}}}
+  - {{from: edge, to: hub, demand_hops: 1}}
+topics:
+  a/x: {{publishers: [hub], subscribers: [spoke]}}
+"""
+    assert [code for code in codes(text) if code in ("MOM801", "MOM807")] == expected
