@@ -148,10 +148,17 @@ class Reference:
             is_renamed = "arrives_as" in self.entry_of(subscriber)
             if self._is_subscription(subscriber) or (publisher.key is None and not is_renamed):
                 requirements += self._subscribed(publisher, subscriber, topics)
-            elif not is_renamed and "arrives_as" not in self.entry_of(publisher):
+            elif not is_renamed and self._shares(self.entry_of(publisher), subscriber):
                 common = filter(subscriber.filter.matches, topics)
                 requirements += [Requirement(publisher, subscriber, topic, keeps_name=True) for topic in common]
         return requirements
+
+    def _shares(self, entry, subscriber):
+        """Return whether an entry shares its publishers with the subscriber of another."""
+        other = self.entry_of(subscriber)
+        # A route that the entry has itself counts only there, unless the other entry asks for more or has no route.
+        asks_for_more = "publishers" not in other or "max_hops" in other or "max_latency_ms" in other
+        return "arrives_as" not in entry and (asks_for_more or subscriber.home not in entry.get("subscribers", ()))
 
     def _is_subscription(self, subscriber):
         if subscriber.key is None:

@@ -52,10 +52,10 @@ def text_of(document):
 
 
 def check(document, *, reduced=False):
-    """Check a file. Skip the search for a correction, which takes half of the time and decides no verdict."""
+    """Check a file. Skip the searches for corrections and for MOM501, which are slow and decide no verdict."""
     with forced_reductions() if reduced else nullcontext(), pytest.MonkeyPatch.context() as patch:
         patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
-        return momlint.check_text(text_of(document), "topology.yaml")
+        return momlint.check_text(text_of(document), "topology.yaml", ignore=["MOM501"])
 
 
 def advice_of(report):
