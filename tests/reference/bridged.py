@@ -361,7 +361,8 @@ class Scenario:
             if not (reference.declares_publishers or subscriber.is_local or len(publishers) == 1):
                 publishers = [publisher for publisher in publishers if publisher.home != subscriber.home]
             messages = [(publisher, topic) for publisher in publishers for topic in reference.messages[publisher]]
-            # One message must arrive under every pick and order.
+            # One message must arrive under every pick and order. A forbidden one does not count.
+            messages = [message for message in messages if (*message, subscriber.home) not in reference.prohibitions]
             if not any(self._delivers(Requirement(publisher, subscriber, topic)) for publisher, topic in messages):
                 yield Fault("loss", subscriber.key, broker=subscriber.home)
 

@@ -1,0 +1,92 @@
+"""Runs a seeded sample of the bridged series, and checks that the series can find a fault."""
+
+import ast
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from tests.reference.bridged import faults_of
+from tests.reference.bridged_comparison import check, disagreements, is_undecided
+from tests.reference.bridged_generator import features_of, generate
+from tests.reference.bridged_laws import LAWS
+from tests.reference.bridged_series import is_reduced
+from tests.support.budget import examples
+
+TREE = {
+    "momlint": 1,
+    "brokers": {"plant": {}, "hub": {}, "cloud": {}},
+    "routing": {"protocol": "relay", "guard": {"split_horizon": "connection"}},
+    "links": [{"id": "up", "between": ["plant", "hub"]}, {"id": "on", "between": ["hub", "cloud"]}],
+    "topics": {"line/#": {"publishers": ["plant"], "subscribers": ["cloud"]}},
+}
+ENTRY = TREE["topics"]["line/#"]
+UPLINK, ONWARD = TREE["links"]
+#: For each kind of fault, the sections that give `TREE` that fault and no other.
+FAULTY_SECTIONS = {
+    "loss": {"links": [UPLINK, ONWARD | {"topics": [{"filter": "line/speed"}]}]},
+    "partial-loss": {
+        "links": [UPLINK | {"topics": [{"filter": "line/speed"}]}, ONWARD],
+        "topics": {},
+        "publications": [{"at": "plant", "filter": "line/#"}],
+        "subscriptions": [{"at": "cloud", "filter": "line/+"}],
+    },
+    "loop": {"links": [UPLINK, ONWARD, {"id": "back", "from": "cloud", "to": "plant"}]},
+    "duplicate": {"links": [{"id": name, "from": "plant", "to": "cloud"} for name in ("dsl", "lte")]},
+    "leak": {"topics": {"line/#": ENTRY | {"never": ["hub"]}}},
+    "budget": {"topics": {"line/#": ENTRY | {"max_hops": 1}}},
+    "cut": {"failures": {"tolerate": {"links": 1}}},
+    "core-cut": {"failures": {"tolerate": {"links": 1}, "unprotected": ["plant"]}},
+    "stranded": {"failures": {"colours": {"red": ["plant", "hub"]}, "takeover": {"plant": ["hub"]}}},
+}
+
+
+def test_the_reference_imports_nothing_of_momlint():
+    modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_generator"]
+    for module in modules:
+        nodes = [*ast.walk(ast.parse(Path(__file__).with_name(f"{module}.py").read_text(encoding="utf-8")))]
+        imported = {node.module for node in nodes if isinstance(node, ast.ImportFrom)}
+        imported |= {alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names}
+        of_project = {name for name in imported if name.startswith(("momlint", "tests"))}
+        assert of_project <= {f"tests.reference.{name}" for name in modules}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("kind", FAULTY_SECTIONS)
+def test_the_comparison_notices_a_missed_and_a_false_fault(kind):
+    faulty = TREE | FAULTY_SECTIONS[kind]
+    assert {fault.kind for fault in faults_of(faulty)} == {kind}
+    assert disagreements(faulty, check(faulty)) == []
+    assert disagreements(faulty, check(TREE)) == [f"false proof: {kind}"]
+    assert any(line.startswith("false MOM") for line in disagreements(TREE, check(faulty)))
+
+
+@pytest.mark.slow
+def test_check_agrees_with_the_reference():
+    found, statuses, features = [], Counter(), set()
+    for seed in range(examples(600)):
+        document = generate(seed)
+        report = check(document, reduced=is_reduced(seed))
+        found += [f"{seed}: {line}" for line in disagreements(document, report)]
+        found += [f"{seed}: {line}" for line in LAWS["no_silent_doubt"](document, seed, report)]
+        statuses["undecided" if is_undecided(report) else report.verdict.status.value] += 1
+        features |= features_of(document)
+    assert found == []
+    assert min(statuses["proved"], statuses["failed"]) > statuses.total() / 4
+    assert statuses["undecided"] <= statuses.total() / 100
+    assert len(features) > 60
+
+
+@pytest.mark.slow
+def test_the_laws_hold():
+    found, applied = [], set()
+    for seed in range(examples(160)):
+        document = generate(seed)
+        report = check(document, reduced=is_reduced(seed))
+        for name, law in LAWS.items():
+            lines = law(document, seed, report)
+            if lines is not None:
+                applied.add(name)
+                found += [f"{seed}: {name}: {line}" for line in lines]
+    assert found == []
+    assert applied == set(LAWS)
