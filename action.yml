@@ -273,7 +273,10 @@ runs:
         esac
 
     - name: Upload the SARIF report
-      if: always() && inputs.upload-sarif == 'true' && steps.check.outputs.sarif-file != ''
+      # A push by Dependabot gets a read-only token. The run of its pull request may upload.
+      if: >-
+        always() && inputs.upload-sarif == 'true' && steps.check.outputs.sarif-file != ''
+        && !(github.event_name == 'push' && github.actor == 'dependabot[bot]')
       uses: github/codeql-action/upload-sarif@5d4e8d1aca955e8d8589aabd499c5cae939e33c7 # v4.31.9
       with:
         sarif_file: ${{ steps.check.outputs.sarif-file }}

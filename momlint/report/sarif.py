@@ -1,7 +1,8 @@
 """Render a report as SARIF 2.1.0 for code scanning services and editors.
 
 GitHub rejects a run with more than 25,000 results and shows 5,000. The log therefore holds the `CAP` most severe
-results, and a notification counts the rest. Fingerprints do not depend on line numbers.
+results, and a notification counts the rest. It also limits the description of a rule, and the locations of a result.
+Fingerprints do not depend on line numbers.
 """
 
 from __future__ import annotations
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
 
 #: The maximum number of results in a log, and of requirements in its verdict.
 CAP = 5000
+#: GitHub's limits for the characters of a description, and for the locations and the steps of one result.
+_MAX_DESCRIPTION, _MAX_LOCATIONS, _MAX_STEPS = 1024, 1000, 10_000
 #: The base of relative paths. The tool that uploads the log resolves it.
 ROOT = "%SRCROOT%"
 SCHEMA = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
@@ -103,8 +106,8 @@ def _descriptor(rule: RuleInfo) -> dict[str, Any]:
     descriptor: dict[str, Any] = {
         "id": rule.code,
         "name": _pascal(rule.id),
-        "shortDescription": {"text": rule.title},
-        "fullDescription": {"text": rule.why.strip() or rule.title},
+        "shortDescription": {"text": _description(rule.title)},
+        "fullDescription": {"text": _description(rule.why.strip() or rule.title)},
         "help": {"text": rule.remedy.strip() or rule.title, "markdown": _markdown(rule)},
         "defaultConfiguration": {"level": rule.severity.value},
         "properties": {
@@ -116,6 +119,14 @@ def _descriptor(rule: RuleInfo) -> dict[str, Any]:
     if rule.url:
         descriptor["helpUri"] = rule.url
     return descriptor
+
+
+def _description(text: str) -> str:
+    """Return the whole sentences of a text that GitHub accepts as a description. The rule's help has all of them."""
+    if len(text) <= _MAX_DESCRIPTION:
+        return text
+    sentences, stop, _ = text[:_MAX_DESCRIPTION].rpartition(". ")
+    return f"{sentences}." if stop else f"{text[: _MAX_DESCRIPTION - 1]}…"
 
 
 def _markdown(rule: RuleInfo) -> str:
@@ -133,21 +144,22 @@ def _pascal(rule_id: str) -> str:
 
 
 def _result(finding: Finding, rule_index: int, fingerprints: dict[str, str]) -> dict[str, Any]:
+    related = finding.related[: _MAX_LOCATIONS - 1]
     result: dict[str, Any] = {
         "ruleId": finding.code,
         "ruleIndex": rule_index,
         "level": finding.severity.value,
-        "message": {"text": _message(finding)},
+        "message": {"text": _message(finding, related)},
         "locations": [{"physicalLocation": _physical(finding.file, finding.span)}],
         "partialFingerprints": fingerprints,
     }
-    if finding.related:
+    if related:
         result["relatedLocations"] = [
-            {"id": number, **_location(other)} for number, other in enumerate(finding.related, start=1)
+            {"id": number, **_location(other)} for number, other in enumerate(related, start=1)
         ]
     if finding.steps:
         # One thread is enough, because a message is at one broker at a time.
-        steps = [{"location": _location(step)} for step in finding.steps]
+        steps = [{"location": _location(step)} for step in finding.steps[:_MAX_STEPS]]
         result["codeFlows"] = [{"threadFlows": [{"locations": steps}]}]
     in_json = finding_object(finding)
     if properties := {key: in_json[key] for key in ("kind", "witness", "affected", "data") if key in in_json}:
@@ -159,12 +171,10 @@ def _location(related: Related) -> dict[str, Any]:
     return {"physicalLocation": _physical(related.file, related.span), "message": {"text": _unlinked(related.message)}}
 
 
-def _message(finding: Finding) -> str:
+def _message(finding: Finding, related: Sequence[Related]) -> str:
     """Return the message of a result, with its details and a link to each related location."""
     lines = [_unlinked(line) for line in (printable(finding.message), *details(finding))]
-    links = [
-        f"[{_in_link(printable(other.message))}]({number})" for number, other in enumerate(finding.related, start=1)
-    ]
+    links = [f"[{_in_link(printable(other.message))}]({number})" for number, other in enumerate(related, start=1)]
     if links:
         lines.append(f"see: {', '.join(links)}")
     return "\n".join(lines)

@@ -137,6 +137,11 @@ def test_action_inputs_are_documented_and_steps_are_pinned() -> None:
             assert "${{" not in step["run"], "an input in a script is code"
 
 
+def test_the_action_uploads_nothing_from_a_push_by_dependabot() -> None:
+    (upload,) = [step for step in STEPS if "upload-sarif" in step.get("uses", "")]
+    assert upload["if"].endswith("&& !(github.event_name == 'push' && github.actor == 'dependabot[bot]')")
+
+
 def test_documented_third_party_actions_are_pinned() -> None:
     documented = (CHECKOUT / "docs" / "guides" / "run-in-ci.md").read_text()
     used = re.findall(r"uses: (\S+)(.*)", documented)

@@ -15,6 +15,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from momlint.analysers.catalogue import load_rules
 from momlint.findings import Affected, Finding, Related, Report, Severity, Witness
 from momlint.report import FORMATS, concise, github, gitlab, junit, markdown, render, sarif
 from momlint.report import json as json_report
@@ -241,6 +242,35 @@ def test_sarif_is_capped_by_severity_and_says_so(validator: jsonschema.Draft4Val
     assert "leaves out 2" in notification["message"]["text"]
     assert render("sarif", made).notices == (notification["message"]["text"],)
     assert render("sarif", report(ISOLATED)).notices == ()
+
+
+def test_sarif_describes_every_rule_within_the_limits_of_github() -> None:
+    rules = load_rules()
+    (run,) = json.loads(sarif.render(report(), rules))["runs"]
+    for rule, descriptor in zip(rules, run["tool"]["driver"]["rules"], strict=True):
+        description = descriptor["fullDescription"]["text"]
+        assert len(descriptor["name"]) <= 255, rule.code
+        assert len(descriptor["shortDescription"]["text"]) <= 1024, rule.code
+        assert len(description) <= 1024, rule.code
+        assert len(descriptor["properties"]["tags"]) <= 10, rule.code
+        assert description.endswith("."), rule.code
+        assert rule.why.startswith(description), rule.code
+        assert rule.why.strip() in descriptor["help"]["markdown"], rule.code
+
+
+def test_sarif_shortens_a_description_without_sentences() -> None:
+    rule = SimpleNamespace(**vars(RULES[0]) | {"why": "word " * 300})
+    (run,) = json.loads(sarif.render(report(), [rule]))["runs"]
+    assert len(run["tool"]["driver"]["rules"][0]["fullDescription"]["text"]) == 1024
+
+
+def test_sarif_keeps_the_locations_of_a_result_within_the_limits_of_github() -> None:
+    place = Related("six.mom.yaml", span(13, 7, 13, 16), "here")
+    finding = dataclasses.replace(BLACK_HOLE, related=(place,) * 1001, steps=(place,) * 10_001)
+    (result,) = json.loads(sarif.render(report(finding), RULES))["runs"][0]["results"]
+    assert len(result["locations"]) + len(result["relatedLocations"]) == 1000
+    assert result["message"]["text"].endswith("[here](999)")
+    assert len(result["codeFlows"][0]["threadFlows"][0]["locations"]) == 10_000
 
 
 def test_sarif_reports_unreadable_files(validator: jsonschema.Draft4Validator) -> None:
