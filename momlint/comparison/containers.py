@@ -40,6 +40,12 @@ def mounted_paths(service: Service) -> Collection[str]:
     return {real_path(mount.name) for mount in mounts if mount.name}
 
 
+def mounted_contents(service: Service) -> set[tuple[str, str]]:
+    """Return the target of each of a container's mounts, with its embedded text or else its path."""
+    mounts = service.files.mounts if isinstance(service.files, ContainerFiles) else ()
+    return {(mount.target, mount.content.value if mount.content else mount.name) for mount in mounts}
+
+
 def variable_at(service: Service, file: str, address: Address) -> str:
     """Return the variable whose value has an address, or an empty string if it comes from elsewhere."""
     for name, value in service.container.environment.items():

@@ -16,7 +16,7 @@ from momlint.base.old_files import old_name
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import real_path
 from momlint.comparison.connections.repeated_connections import stopped_brokers
-from momlint.comparison.containers import asks_for, has_same_start, variable_at
+from momlint.comparison.containers import asks_for, has_same_start, mounted_contents, mounted_paths, variable_at
 from momlint.comparison.regressions.additions import is_document
 from momlint.comparison.regressions.reached import Reached, answered_sessions, links_of
 from momlint.comparison.regressions.revisions import Client, Contents, Revisions, places_of
@@ -230,9 +230,15 @@ class LostConnections:
         if before is None or after is None:
             return ""
         has_new_code = after.built_from is not None and self._has_edited_code(after.built_from.folder)
-        if has_same_start(before, after) and not has_new_code:
+        if has_same_start(before, after) and not has_new_code and not self._has_new_files(before, after):
             return ""
         return f"the same change makes `{client.application.name}` stop using this address"
+
+    def _has_new_files(self, before: Service, after: Service) -> bool:
+        """Return whether the change edits what a container mounts, such as its settings."""
+        if mounted_contents(before) != mounted_contents(after):
+            return True
+        return any(map(self._has_edited_code, mounted_paths(after)))
 
     def _leftover_doubt(self, unit: Deployment, client: Client, host: str, broker: str) -> str:
         """Return a doubt if a client only shares the line of its address with one that the change removes or edits."""
@@ -267,7 +273,7 @@ class LostConnections:
         return f"it runs with `{os.path.basename(file)}`, which has that service"
 
     def _is_edited(self, folder: str) -> bool:
-        """Return whether the change edits a file in a build context, other than documentation and packaging."""
+        """Return whether the change edits a file at or below a path, other than documentation and packaging."""
         return any(is_within(file, [real_path(folder or os.curdir)]) for file in self._edited_code)
 
     @cached_property

@@ -1,6 +1,7 @@
 """Tests the clients and links whose broker a change removes or switches off."""
 
 import pytest
+import yaml
 
 from tests.comparison.regressions.deployments import (
     AMQP_URL,
@@ -246,3 +247,37 @@ def test_removing_the_target_of_a_mirror_fails():
     }
     before = {"compose.yaml": compose(bus=kafka(), far=far, mirror=mirror), "mm2.properties": settings}
     assert faults(check_edit(before, {"compose.yaml": compose(bus=kafka(), mirror=mirror)})) == ERROR
+
+
+SETTINGS = "transport: rabbitmq\nrabbitmq:\n  url: amqp://bus:5672\n"
+SWITCHED = SETTINGS.replace("transport: rabbitmq", "transport: inline")
+KIOSK = {"image": "acme/kiosk:2", "volumes": ["./kiosk.yaml:/etc/kiosk/config.yaml"]}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("kiosk", "edits", "expected"),
+    [
+        (KIOSK, {"kiosk.yaml": SWITCHED}, ["MOM808 warning"]),
+        (application(volumes=["./etc:/etc/kiosk"]), {"etc/mode.txt": "inline\n"}, ["MOM808 warning"]),
+        (KIOSK, {"etc/mode.txt": "inline\n"}, ERROR),
+        (application(volumes=[".:/app"]), {"README.md": "No broker.\n"}, ERROR),
+    ],
+    ids=["file", "folder", "not-mounted", "documentation"],
+)
+def test_a_mounted_file_may_switch_the_transport(kiosk, edits, expected):
+    before = {"compose.yaml": compose(bus=broker(), kiosk=kiosk), "kiosk.yaml": SETTINGS, "etc/mode.txt": "amqp\n"}
+    assert faults(check_edit(before, {"compose.yaml": compose(kiosk=kiosk), **edits})) == expected
+
+
+@pytest.mark.parametrize(("settings", "expected"), [(SWITCHED, ["MOM808 warning"]), (SETTINGS, ERROR)])
+def test_a_config_map_may_switch_the_transport(settings, expected):
+    def config_map(text):
+        content = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "kiosk"}}
+        return yaml.safe_dump(content | {"data": {"config.yaml": text}})
+
+    container = {"name": "kiosk", "image": "acme/kiosk:2", "volumeMounts": [{"name": "etc", "mountPath": "/etc/kiosk"}]}
+    spec = {"containers": [container], "volumes": [{"name": "etc", "configMap": {"name": "kiosk"}}]}
+    pod = yaml.safe_dump({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "kiosk"}, "spec": spec})
+    before = {"k8s/bus.yaml": manifests()["k8s/bus.yaml"], "k8s/kiosk.yaml": pod, "k8s/map.yaml": config_map(SETTINGS)}
+    assert faults(check_edit(before, {"k8s/bus.yaml": None, "k8s/map.yaml": config_map(settings)})) == expected
