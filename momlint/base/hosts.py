@@ -30,6 +30,11 @@ def is_loopback(host: str) -> bool:
     return host in LOOPBACK or host.startswith("127.")
 
 
+def is_short(host: str) -> bool:
+    """Return whether a host has no domain, so that no public DNS record supplies it."""
+    return "." not in host and ":" not in host
+
+
 def is_private(host: str) -> bool:
     """Return whether `host` is an IP address, or a name that works only in a local network."""
     is_local = "." not in host or host.endswith((".local", ".lan", ".internal", ".home.arpa", ".localdomain"))

@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from momlint.base.hosts import is_short
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem, Severity
 from momlint.model.network.addresses import Address
@@ -84,6 +85,9 @@ def _unresolved(peers: Peers, broker: Broker, address: Address) -> Iterator[Prob
         names = [peers.name_of(present[0])] if is_single else targets
         message = phrase("similar-address", address=address.text, names=listed(names))
         help_ = f"if it does, {manifest_advice(peers, broker, present[0], address)}" if is_single else choose
+        if is_single and is_short(address.host) and all(end.id != end.file for end in (broker, present[0])):
+            # Between two containers, the name is more probably wrong than unknown to momlint.
+            help_ = f"correct the address, or give the broker's container that name; if it works as it is, {choose}"
         yield _gap(broker, address, message, help_)
     elif kind == "claimed":
         message = phrase("peer-not-in-manifest", address=address.text, target=targets[0])

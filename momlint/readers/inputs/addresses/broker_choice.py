@@ -8,9 +8,11 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Sequence
 
+from momlint.base.hosts import is_short
 from momlint.base.labels import VARIANT_WORDS
 from momlint.model.network.peers import Resolution
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, NetworkEnd
+from momlint.readers.products.registry import is_cluster_server
 
 
 def same_environment(source: BrokerEndpoint, found: list[BrokerEndpoint]) -> list[BrokerEndpoint]:
@@ -45,6 +47,27 @@ def is_unpublished_container(target: BrokerEndpoint, source: BrokerEndpoint) -> 
     """Return whether `target` is a container that publishes no port, and `source` belongs to another project."""
     placement = target.placement
     return placement is not None and target.slot != source.slot and target.stack != "host" and not placement.published
+
+
+def has_only_similar_name(target: BrokerEndpoint, source: BrokerEndpoint, host: str) -> bool:
+    """Return whether a container dials a host that matches a broker's file or settings, but none of its host names.
+
+    Such a match counts only if the broker may run on another machine, which could have that name.
+    """
+    if source.placement is None or host in target.service_names or is_cluster_server(target.broker.kind):
+        return False
+    if target.placement is None:
+        # A file in the folder of the project lacks the service that would give it this name.
+        return is_short(host) and source.stack != "host" and source.folders[0] in target.folders
+    if host.partition(".")[0] in target.placement.first_labels:
+        return False
+    is_stated = any(host in node.hosts for node in target.broker.nodes)
+    if is_stated and (target.stack == "host" or not is_short(host)):
+        return False  # The broker binds or advertises an address of its machine.
+    if target.slot == source.slot:
+        return True
+    shares_network = not {*source.networks}.isdisjoint(target.networks)
+    return is_short(host) and (shares_network or is_unpublished_container(target, source))
 
 
 def through_service(

@@ -18,6 +18,7 @@ from momlint.readers.formats.claims import MACHINE, AddressClaim
 from momlint.readers.inputs.addresses.alternatives import companions
 from momlint.readers.inputs.addresses.broker_choice import (
     decide,
+    has_only_similar_name,
     ids_of,
     is_unpublished_container,
     replicas_of,
@@ -288,6 +289,10 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
                 candidates = [source]
             if source.placement is None:  # A pod with the same name as a file probably runs an image built from it.
                 candidates = [other for other in candidates if not (other.namespaces)] or candidates
+            if source.placement is None and source in candidates:
+                # An old copy states the same name as the service that runs the original.
+                around = [other for other in candidates if other.placement and other.folders[0] in source.folders]
+                candidates = [other for other in around if host in other.service_names] or candidates
             if len({*candidates}) > 1 and len({other.slot for other in candidates}) == 1:
                 # Other services may mount a file that is named like this one.
                 candidates = [other for other in candidates if ("service", host) in keys_of(other)] or candidates
@@ -295,7 +300,9 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
                 candidates = [
                     other for other in candidates if not {host, label}.isdisjoint({other.name, *other.file_names})
                 ] or candidates
-            return through_service(candidates, host, address.port, BrokerEndpoint.accepts)
+            if named := [other for other in candidates if not has_only_similar_name(other, source, host)]:
+                return through_service(named, host, address.port, BrokerEndpoint.accepts)
+            return Resolution("similar", ids_of(candidates))
         name = self._declared.get(host) or self._declared.get(label)
         return self._by_route(dial) if name is None else Resolution("declared", (name,))
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from momlint.base.faults import FaultTrait, fault_of
-from momlint.base.hosts import DOCKER_HOST, is_loopback
+from momlint.base.hosts import DOCKER_HOST, is_loopback, is_short
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest
 from momlint.findings import Related
@@ -19,7 +19,7 @@ from momlint.readers.checks.certainty import UNREAD_NAMES
 from momlint.readers.inputs.addresses.dials import Answer, Dial
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd
 from momlint.readers.inputs.paths.client_settings import AddressSource, ClientSettings
-from momlint.readers.inputs.paths.compose_networks import is_short, name_doubt
+from momlint.readers.inputs.paths.compose_networks import name_doubt
 from momlint.readers.inputs.paths.ends import Packaged, PackagedBroker, broken_connection
 from momlint.readers.inputs.paths.repository import Repository
 

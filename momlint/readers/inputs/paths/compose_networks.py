@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from momlint.base.hosts import is_private
+from momlint.base.hosts import is_private, is_short
 from momlint.base.phrasing import listed, phrase
 from momlint.model.network.hop_facts import NetworkPath
 from momlint.model.network.peers import Resolution
@@ -16,11 +16,6 @@ from momlint.readers.inputs.groups.idle_gaps import may_answer
 from momlint.readers.inputs.paths.ends import PackagedBroker, PackagedEnd, broken_connection
 from momlint.readers.inputs.paths.repository import Repository
 from momlint.source.gaps import Aspect
-
-
-def is_short(host: str) -> bool:
-    """Return whether a host has no domain, so that no public DNS record supplies it."""
-    return "." not in host and ":" not in host
 
 
 def separate_networks(
