@@ -247,7 +247,9 @@ def _unchecked_delivery(proof: Proof) -> Iterator[str]:
         where = f" in {counted(unchecked, 'topology', 'topologies')}" if is_partly else ""
         yield f"Delivery was not checked{where}: declare it with `momlint init --requirements`."
     elif proof.reaching and not proof.requirements:
-        yield "To prove delivery and failover too, run `momlint init`."
+        # A design needs the entries, and not a second file.
+        command = "init --requirements" if Property.DESIGN in proof.checked else "init"
+        yield f"To prove delivery and failover too, run `momlint {command}`."
 
 
 def _methods(proof: Proof, verdict: Verdict) -> Iterator[str]:

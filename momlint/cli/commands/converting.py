@@ -72,7 +72,7 @@ def init(
     )
 
 
-@help_layout("output", "name", "label", "topology", "render")
+@help_layout("design", "output", "name", "label", "topology", "render")
 @takes("root", *PLACEHOLDERS)
 def import_(
     reading: ReadingOptions,
@@ -94,6 +94,9 @@ def import_(
     ] = None,
     output: Output = None,
     topology: TopologyName = None,
+    design: Annotated[
+        bool, typer.Option("--design", help="Write a design, which check compares the broker files with.")
+    ] = False,
 ) -> None:
     """Convert broker configuration or a graph to a topology file.
 
@@ -103,8 +106,15 @@ def import_(
 
     Exit codes: 0 written; 2 invalid usage or unreadable input.
     """
+    from momlint.base.errors import UsageError
     from momlint.cli.converting.importing import import_files
 
+    if design:
+        from momlint.cli.converting.designs import import_designs
+
+        if label is not None:
+            raise UsageError("--label is for graphs, and --design is for broker files")
+        raise typer.Exit(import_designs(paths or ["."], name=name, output=output, topology=topology, reading=reading))
     raise typer.Exit(
         import_files(paths=paths or ["."], label=label, name=name, output=output, topology=topology, reading=reading)
     )

@@ -52,7 +52,6 @@ def import_files(
     selected = deployments(units, paths, topology)
     if label is not None:
         raise UsageError("--label is for graphs; these are broker configuration files")
-    from momlint.analysers.routed.recovery.quoting import yaml_name
     from momlint.lint import Options
     from momlint.model.network.export import topology_lines
 
@@ -62,11 +61,8 @@ def import_files(
     for deployment in selected:
         joined = deployment.opened.joined[deployment.loaded.index]
         joined = joined._replace(network=replace(joined.network, problems=tuple(_problems(deployment))))
-        if len(selected) == 1:
-            title = name or min(joined.network.guards)
-        else:
-            title = f"{name}/{deployment.topology.name}" if name else deployment.topology.name
-        documents.append("".join(topology_lines(joined, title, lambda text: yaml_name(mask(text)), codes)))
+        title = document_name(deployment, name, is_alone=len(selected) == 1)
+        documents.append("".join(topology_lines(joined, title, quoted, codes)))
         problems += joined.problems
     write("---\n".join(documents), output)
     for problem in problems[:_MAX_NOTES]:
@@ -75,6 +71,20 @@ def import_files(
     if len(problems) > _MAX_NOTES:
         complain(f"momlint: note: {len(problems) - _MAX_NOTES} more are listed in the output under `findings`")
     return exits.OK
+
+
+def document_name(topology: OpenedTopology, name: str | None, *, is_alone: bool) -> str:
+    """Return the ``name`` of an imported topology. `name` is the value of ``--name``."""
+    if is_alone:
+        return name or min(topology.opened.joined[topology.loaded.index].network.guards)
+    return f"{name}/{topology.topology.name}" if name else topology.topology.name
+
+
+def quoted(text: str) -> str:
+    """Return a text from a broker's files as a YAML scalar, with its secrets masked."""
+    from momlint.analysers.routed.recovery.quoting import yaml_name
+
+    return yaml_name(mask(text))
 
 
 def deployments(units: Sequence[Opened], paths: Sequence[str], name: str | None) -> list[OpenedTopology]:
@@ -93,7 +103,8 @@ def deployments(units: Sequence[Opened], paths: Sequence[str], name: str | None)
     everything = topologies_of(units)
     convertible = [topology for topology in everything if not topology.loaded.content]
     for skipped in (topology.topology.name for topology in everything if topology not in convertible):
-        complain(f"momlint: note: {skipped}: skipped: a topology file cannot hold links that select by content")
+        why = "a topology file cannot hold links that select by content; --design writes their ends"
+        complain(f"momlint: note: {skipped}: skipped: {why}")
     if not convertible:
         raise topologies.nothing_found(paths[0], "broker configuration to convert")
     complain(*(f"momlint: note: skipped: {gap}" for gap in unread_input(units, ())))

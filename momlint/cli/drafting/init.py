@@ -17,6 +17,7 @@ from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.information.schema import schema_of
 from momlint.readers.inputs.kinds import has_topology_name
+from momlint.readers.inputs.model import Workspace, attempt
 from momlint.readers.inputs.opened import Opened
 from momlint.run.reading import ReadingOptions
 
@@ -53,7 +54,7 @@ def init(
             values=[*map(os.path.abspath, reading.values)],
         )
         with chdir(folder):
-            text = from_brokers(name, reading)
+            text = from_brokers(name, reading, path)
     header = _HEADER if with_schema else ""
     data = (header + (text or read_text("templates", "starter.yaml"))).encode("utf-8")
     try:
@@ -63,6 +64,9 @@ def init(
             with open(path, "xb") as stream:
                 stream.write(data)
     except FileExistsError as error:
+        if _has_design(path):
+            command = f"momlint init --requirements {shell_path(folder)}"
+            raise UsageError(f"{path} is a design; `{command}` prints the requirements to add to it") from error
         if has_topology_name(path):
             raise UsageError(f"{path} already exists; --force overwrites it") from error
         # Other commands take their input here, so this may be a Compose file or a broker's configuration.
@@ -76,6 +80,14 @@ def init(
     if with_schema:
         written += f", and {_write_schema(os.path.dirname(path))} for editors"
     complain(f"momlint: wrote {written}; `momlint check {shell_path(path)}` checks it")
+
+
+def _has_design(path: str) -> bool:
+    """Return whether a document of an existing file has ``design: true``."""
+    from momlint.readers.inputs.topology_files.description import documents_of
+    from momlint.readers.inputs.topology_files.facts import is_design
+
+    return any(is_design(loader.checked) for loader in attempt(lambda: documents_of(path, Workspace())) or ())
 
 
 def _write_schema(folder: str) -> str:

@@ -9,13 +9,14 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.suggestions.current_flows import SuggestedFlow, current_flows, exact_flows
-from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.access import Access, reason
-from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
+from momlint.base.read_cache import real_path
+from momlint.base.shell_words import shell_path
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
+from momlint.cli.converting.references import deployment_key, literal
 from momlint.cli.drafting.client_entries import with_clients
 from momlint.cli.drafting.content_entries import content_entries
 from momlint.cli.drafting.domains import with_domains
@@ -36,13 +37,15 @@ from momlint.model.network.lowering import Lowered
 from momlint.model.network.publishing import ReservedTopics
 from momlint.model.topology import Topology
 from momlint.readers.inputs.grouping import deployments_named
-from momlint.readers.inputs.lookup import deployments_at
+from momlint.readers.inputs.kinds import TOPOLOGY
+from momlint.readers.inputs.lookup import deployments_at, named_by
 from momlint.readers.inputs.model import Deployment
 from momlint.readers.inputs.opened import Opened
 from momlint.readers.inputs.opening import open_unit
 from momlint.readers.inputs.overview import census_of
+from momlint.readers.inputs.topology_files.description import documents_of
+from momlint.readers.inputs.topology_files.facts import is_design
 from momlint.readers.products.mqtt.samples import SAMPLE
-from momlint.readers.products.naming import stem_of
 from momlint.report.census import unchecked_lines
 from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
@@ -52,6 +55,7 @@ from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_in
 #: The key for a router network, which delivers every address in the same way.
 _ANY_ADDRESS = "any-address"
 _WIDTH = 118
+_EXAMPLE_NAMES = ("topology.yaml", "requirements.mom.yaml")
 _UNSAVED = "momlint-init.yaml"
 _INTRODUCTION = "# These flows work today. Remove those that you do not need.\n"
 
@@ -68,33 +72,86 @@ def requirements(path: str, name: str | None, reading: ReadingOptions) -> None:
     run = topologies.run_of([path], reading)
     if run.failures or path == "-":
         raise UsageError(*(run.failures or ["--requirements needs a folder or file"]))
-    documents = []
+    documents, additions = [], []
     with run.reading():
         deployments, units = _deployments(run, path, name)
+        designs = _designs(run) if units else []
         for opened in units or topologies.open_all([path], reading):
+            if own_designs := [design for design in designs if _describes(design, opened)]:
+                additions += _for_designs(run, path, opened, own_designs, deployments)
+                continue
             remarks, body = _sections(run, path, opened, deployments)
             if body:
                 documents.append(_header(run, path, opened, deployments) + remarks + body)
-    if not documents:
+    if not documents and not additions:
         raise UsageError(f"{path}: found no flow between brokers to require; `momlint inspect` shows the links")
-    folder = "the current folder" if _relative(path) is not None else _folder(path)
-    advice = f"# Save this file in {folder}, for example as topology.yaml.\n" if units else ""
-    write(_INTRODUCTION + advice + "---\n".join(documents))
+    if documents and units:
+        documents[0] = _saving_advice(path) + documents[0]
+    write(_INTRODUCTION + "---\n".join([*dict.fromkeys(additions), *documents]))
 
 
-def from_brokers(name: str | None, reading: ReadingOptions) -> str | None:
-    """Return a topology file for the brokers in the current folder, or None if there are none."""
+def _designs(run: Run) -> list[Opened]:
+    """Open the designs among the topology files of a run, one for each document."""
+    workspace = run.options.workspace()
+    designs = []
+    for file in (file for file, kind in run.kinds.items() if kind == TOPOLOGY):
+        try:
+            if any(is_design(loader.checked) for loader in documents_of(file, workspace)):
+                designs += [open_unit(deployment, workspace) for deployment in named_by(file, workspace)]
+        except OSError as error:
+            raise UsageError(f"{error.filename or file}: {reason(error)}") from error
+    return [design for design in designs if any(model.design for model in design.describing_files)]
+
+
+def _describes(design: Opened, opened: Opened) -> bool:
+    """Return whether a design has the projects and the standalone brokers of a deployment."""
+
+    def members(deployment: Deployment) -> set[tuple[str, str]]:
+        files = {(real_path(loose.file), "") for loose in deployment.loose}
+        return files | {(real_path(package.file), package.variant) for package in deployment.packages}
+
+    assert design.deployment is not None
+    assert opened.deployment is not None
+    return bool(members(opened.deployment)) and members(opened.deployment) <= members(design.deployment)
+
+
+def _for_designs(
+    run: Run, path: str, opened: Opened, designs: Sequence[Opened], deployments: Sequence[Deployment]
+) -> list[str]:
+    """Return the sections to add to each design of a deployment. A whole file could replace the design."""
+    additions = []
+    for design in designs:
+        models = design.describing_files
+        has_requirements = any(model.topics or model.failures for model in models)
+        has_same_names = _broker_names(design) == _broker_names(opened)
+        # The draft of a new file also covers clients and failures.
+        is_whole = len(designs) == 1 and has_same_names and not has_requirements
+        remarks, body = _sections(run, path, opened if is_whole else design, deployments)
+        has_siblings = len(documents_of(design.source.file, run.options.workspace())) > 1
+        document = f", in the document {literal(models[0].name)}" if has_siblings and models[0].name else ""
+        if body:
+            additions.append(f"# Add them to {design.source.file}{document}.\n{remarks}{body}")
+    return additions
+
+
+def _broker_names(opened: Opened) -> set[str]:
+    return {name for part in topologies_of([opened]) for name in part.brokers}
+
+
+def from_brokers(name: str | None, reading: ReadingOptions, file: str = "topology.yaml") -> str | None:
+    """Return the text of the topology `file` for the brokers in the current folder, or None if there are none."""
     run = topologies.run_of([os.curdir], reading)
     with run.reading():
-        return _drafted_file(run, name)
+        return _drafted_file(run, name, file)
 
 
-def _drafted_file(run: Run, name: str | None) -> str | None:
+def _drafted_file(run: Run, name: str | None, file: str) -> str | None:
     deployments, units = _deployments(run, os.curdir, name)
     brokers = [entry for opened in units for entry in census_of(opened) if entry.role is WorkloadRole.BROKER]
     unread = [*map(mask, unchecked_lines(brokers))]
     if unread:
-        unread.append("`momlint check` says how to make it readable. Then run `momlint init --force`.")
+        command = "momlint init --force" if file == "topology.yaml" else f"momlint init --force {shell_path(file)}"
+        unread.append(f"`momlint check` says how to make it readable. Then run `{command}`.")
     complain(*(f"momlint: note: {line}" for line in unread))
     readable = [opened for opened in units if any(part.brokers for part in topologies_of([opened]))]
     if not readable:
@@ -106,7 +163,7 @@ def _drafted_file(run: Run, name: str | None) -> str | None:
         if body:
             documents.append(_header(run, os.curdir, opened, deployments) + remarks + body)
         elif remarks and len(units) > 1 and opened.deployment:
-            omissions.append(f"# The deployment {_literal(opened.deployment.name)} has no requirements.\n{remarks}")
+            omissions.append(f"# The deployment {literal(opened.deployment.name)} has no requirements.\n{remarks}")
         else:
             omissions.append(remarks)
     if not documents:
@@ -126,7 +183,7 @@ def _example(census: Sequence[CensusEntry]) -> str:
         for role in (WorkloadRole.BROKER, WorkloadRole.CLIENT)
     )
     lists = [f"{noun}: {listed(names, 30)}." for noun, names in (("Brokers", brokers), ("Services", services)) if names]
-    ends = [*map(_literal, (*services, *brokers))][:2] or ["CLIENT_OR_BROKER"]
+    ends = [*map(literal, (*services, *brokers))][:2] or ["CLIENT_OR_BROKER"]
     introduction = _comment(
         [*lists, "The files show no flow. Require one like this, with your topic and its direction:"]
     )
@@ -153,9 +210,21 @@ def _folder(path: str) -> str:
     return path if os.path.isdir(path) else os.path.dirname(path)
 
 
-def _relative(path: str) -> str | None:
-    """Return a path relative to the current folder, or None if a topology file there may not read it."""
-    return os.path.relpath(os.path.realpath(path), os.path.realpath(os.curdir)) if Access(os.curdir).has(path) else None
+def _home(path: str) -> str:
+    """Return the folder for a new topology file: the current one, if a file there may read `path`."""
+    return os.curdir if Access(os.curdir).has(path) else _folder(path)
+
+
+def _saving_advice(path: str) -> str:
+    """Return a comment that says where to save a draft. Its example replaces no file."""
+    home = _home(path)
+    folder = "the current folder" if home == os.curdir else home
+    for name in _EXAMPLE_NAMES:
+        file = os.path.join(home, name)
+        # The shell has already emptied a file that the draft is redirected to.
+        if not (os.path.isfile(file) and os.path.getsize(file)):
+            return f"# Save this file in {folder}, for example as {name}.\n"
+    return f"# Save this file in {folder}, under a new name.\n"
 
 
 def _header(run: Run, path: str, opened: Opened, deployments: Sequence[Deployment]) -> str:
@@ -163,40 +232,7 @@ def _header(run: Run, path: str, opened: Opened, deployments: Sequence[Deploymen
     deployment = opened.deployment
     if deployment is None or deployment.described_by is not None:
         return f"# Add them to {opened.source.file}.\n"
-    name = _portable_name(deployment, deployments) if len(deployments) > 1 else None
-    folder = _folder(path)
-    if name is not None and deployment.name == _checkout_name() and _is_alone_in_its_file(run, deployment):
-        path, name = deployment.packages[0].file, None
-    written = _literal((_relative(path) or relative_path(path, folder)).replace(os.sep, "/"))
-    if name is not None:
-        written = f"{{path: {written}, name: {_literal(name)}}}"
-    return f"momlint: 1\ndeployment: {written}\n"
-
-
-def _checkout_name() -> str:
-    return os.path.basename(os.getcwd())
-
-
-def _portable_name(deployment: Deployment, deployments: Sequence[Deployment]) -> str:
-    """Return a name that selects a deployment, if possible whatever the checkout's folder is called."""
-    project, colon, variant = deployment.name.partition(":")
-    names = [variant] if variant else []
-    if project.partition("/")[0] == _checkout_name():
-        names += [
-            project.partition("/")[2] + colon + variant,
-            stem_of(os.path.basename(deployment.files[0])) + colon + variant,
-        ]
-    return next(
-        (name for name in names if name and deployments_named(name, deployments) == [deployment]), deployment.name
-    )
-
-
-def _is_alone_in_its_file(run: Run, deployment: Deployment) -> bool:
-    """Return whether the main file of a deployment gives that whole deployment, and no other."""
-    if not deployment.packages:
-        return False
-    in_file = deployments_at(deployment.packages[0].file, run.options.workspace())
-    return [set(other.files) for other in in_file] == [set(deployment.files)]
+    return "momlint: 1\n" + deployment_key(deployment, deployments, path, _home(path), run.options.workspace())
 
 
 def _comment(remarks: Sequence[str]) -> str:
@@ -205,21 +241,19 @@ def _comment(remarks: Sequence[str]) -> str:
     )
 
 
-def _literal(name: str) -> str:
-    """Return a YAML scalar that cannot be read as a template placeholder. A name with a brace is always quoted."""
-    return yaml_name(name).replace("{", "\\x7b")
-
-
 def _sections(run: Run, path: str, opened: Opened, deployments: Sequence[Deployment]) -> _Sections:
     """Return the sections for an input, and comments. One that has a topology file gets only further flows."""
     parts = topologies_of([opened])
+    if any(model.design for model in opened.describing_files):
+        # Another document may design the other parts.
+        parts = [part for part in parts if opened.source.file in part.files]
     complain(*(f"momlint: note: {gap}" for gap in unread_input([opened], parts)))
     is_new = opened.deployment is not None and opened.deployment.described_by is None
     drafted, comments = _topics(parts, is_new=is_new)
     brokers = {broker.id: None for part in parts for broker in part.topology.brokers if broker.part_of is None}
     remarks: list[str] = []
     if is_new:
-        file = os.path.join(os.curdir if _relative(path) is not None else _folder(path), _UNSAVED)
+        file = os.path.join(_home(path), _UNSAVED)
         trial = DraftChecker(run, file, _header(run, path, opened, deployments))
         if drafted.entries and any(part.topology.syntax == "kafka" for part in parts):
             # The topology shows that a mirror skips a name with its target's alias only if a requirement has the name.

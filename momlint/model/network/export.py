@@ -53,6 +53,16 @@ def topology_lines(joined: Lowered, name: str, quote: Quote, codes: Mapping[str,
         yield f"  - {{code: {quote(code)}, about: {quote(where)}}}\n"
 
 
+def design_lines(joined: Lowered, name: str, deployment_key: str, quote: Quote) -> Iterator[str]:
+    """Yield the topology as a design of its deployment. The broker files keep their findings and suppressions."""
+    yield "momlint: 1\n"
+    yield f"name: {quote(name)}\n"
+    yield deployment_key
+    yield "design: true\n"
+    for section in ("routing", "brokers", "links"):
+        yield from _section(joined, section, quote)
+
+
 def _silenced(joined: Lowered, codes: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     """Yield each suppressed code with a text that identifies the generated line."""
     for source in joined.sources:

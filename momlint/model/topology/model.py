@@ -305,7 +305,7 @@ class DeploymentEntry(Model):
 
     path: Path = Field(description="A folder or file, relative to this file.")
     name: Id | None = Field(
-        None, description="The deployment's name, as `momlint inspect` prints it, or the name of its variant."
+        None, description="The deployment's name, as `momlint inspect` prints it, its variant or its main file."
     )
 
 
@@ -405,7 +405,7 @@ class TopologyFile(Model):
     findings: Annotated[list[FindingEntry], Takes("a list such as {code: MOM808, at: …, message: …}")] | None = Field(
         None,
         description="Findings that `momlint import` recorded from broker config files. Each is reported until you "
-        "remove its entry.",
+        "remove its entry. With `deployment`, the entries have no effect.",
     )
     specs: (
         Annotated[

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from momlint.model.network.peers import Resolution
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.readers.inputs.deployment import parts_of
@@ -25,7 +26,11 @@ def described_together(
         return with_brokers or [*selected]
     parts = {deployment.name: parts_of(deployment, workspace) for deployment in selected}
     named = _named(parts, written_names(documents))
-    kept = [deployment for deployment in selected if deployment.name in named or not deployment.is_lone_script]
+    kept = [
+        deployment
+        for deployment in selected
+        if deployment.name in named or not (deployment.is_lone_script or deployment.is_leftover)
+    ]
     if 0 < len(kept) < len(selected):
         return described_together(kept, documents, workspace)
     # A cluster that nothing links to takes part only if the documents name it.
@@ -43,6 +48,44 @@ def described_together(
     for deployment in chosen:
         families.update({broker.family.name for part in parts[deployment.name] for broker in part.brokers})
     return chosen if all(count == 1 for count in families.values()) else []
+
+
+def named_leftovers(
+    leftovers: Sequence[Deployment],
+    described: Sequence[Deployment],
+    documents: Sequence[ValidatedDocument],
+    workspace: Workspace,
+) -> list[Deployment]:
+    """Return the leftovers that the documents name, and that dial a service of the `described` deployments.
+
+    Such a file may run on another machine, so the name of the service is only a similar one.
+    """
+    linked = [leftover for leftover in leftovers if any(connects_to(leftover, other) for other in described)]
+    if not linked:
+        return []
+    # A copy may have the name of its original.
+    written = written_names(documents)
+    written.difference_update(*(part.configured for other in described for part in parts_of(other, workspace)))
+    containers = {id_ for other in described for id_ in _container_ids(other)}
+    named = []
+    for leftover in linked:
+        if any(not written.isdisjoint(part.configured) for part in parts_of(leftover, workspace)):
+            peers = dict(leftover.peers)
+            for key, resolution in leftover.peers:
+                if not containers.isdisjoint(resolution.targets):
+                    peers[key] = Resolution("similar", resolution.targets)
+            named.append(leftover._replace(peers=tuple(peers.items())))
+    return named
+
+
+def connects_to(leftover: Deployment, other: Deployment) -> bool:
+    """Return whether an address of a leftover leads to a container of another deployment."""
+    ids = _container_ids(other)
+    return any(not ids.isdisjoint(resolution.targets) for _, resolution in leftover.peers)
+
+
+def _container_ids(deployment: Deployment) -> set[str]:
+    return {f"{package.file}#{service}" for package in deployment.packages for service in package.services}
 
 
 def _named(parts: dict[str, list[DeploymentPart]], written: set[str]) -> set[str]:

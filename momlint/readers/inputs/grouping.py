@@ -38,6 +38,7 @@ from momlint.readers.inputs.discovery.ignored import IGNORED, is_closed_link
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate, collect
 from momlint.readers.inputs.groups.dials import Dials
 from momlint.readers.inputs.groups.edges import Peers, joined_slots, own_folder, router_groups
+from momlint.readers.inputs.groups.leftovers import Leftovers
 from momlint.readers.inputs.kinds import UNREAD
 from momlint.readers.inputs.model import (
     TIMED_OUT,
@@ -158,7 +159,9 @@ def _grouped(
 
     # Find the slots that the addresses connect.
     peers = _with_claimed_peers(peers, kinds, claimed)
-    linked, groups = _components(candidates, joined_slots(peers, workspace)), router_groups(peers, workspace)
+    leftovers = Leftovers(candidates, workspace)
+    linked = _components(candidates, joined_slots(leftovers.without_service_names(peers), workspace))
+    groups = router_groups(peers, workspace)
     shared_clusters = _components(
         (other for other in collected.candidates if other.has_only_servers), file_edges(servers)
     )
@@ -175,6 +178,7 @@ def _grouped(
                 members = _with_used_clusters(variant, chosen, shared_clusters, cluster_peers)
                 used.update(members[len(chosen) :])
                 deployment = _deployment(variant, members, peers, cluster_peers, former=former, groups=groups)
+                deployment = deployment._replace(is_leftover=leftovers.cover(chosen))
                 deployments.append(deployment._replace(aliases=tuple(aliases.items()), dials=dials.around(chosen)))
 
     # Attach the files that may define links but were not read, so that they are reported.
@@ -492,7 +496,7 @@ def _folder(deployment: Deployment) -> str:
 
 
 def deployments_named(name: str, deployments: Sequence[Deployment]) -> list[Deployment]:
-    """Return the deployments with this name, or else those with this variant, path or project name.
+    """Return the deployments with this name, or else those with this variant, path, project name or main file.
 
     A name depends on the working directory and on the other deployments, but a variant and the end of a path do not.
     """
@@ -507,9 +511,15 @@ def deployments_named(name: str, deployments: Sequence[Deployment]) -> list[Depl
         _, colon, variant = deployment.name.partition(":")
         return any(name == f"{package.project_name}{colon}{variant}" for package in deployment.packages)
 
+    def has_file(deployment: Deployment) -> bool:
+        _, colon, variant = deployment.name.partition(":")
+        paths = (os.path.abspath(file).replace(os.sep, "/") for file in deployment.main_files)
+        return any(f"{path}{colon}{variant}".endswith(f"/{name}") for path in paths)
+
     exact = [deployment for deployment in deployments if deployment.name == name]
     by_member = [led for deployment in deployments if (led := _led_by(name, deployment))]
-    return exact or by_member or [*filter(has_alias, deployments)] or [*filter(has_project_name, deployments)]
+    by_alias = [*filter(has_alias, deployments)] or [*filter(has_project_name, deployments)]
+    return exact or by_member or by_alias or [*filter(has_file, deployments)]
 
 
 def _led_by(name: str, deployment: Deployment) -> Deployment | None:

@@ -9,17 +9,19 @@ from functools import reduce
 
 from momlint.base.access import Refused
 from momlint.base.components import connected
+from momlint.base.drives import relative_path
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import Parsed, real_path
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.load import LoadedTopology, Reject, section_place
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.environment import described_together
+from momlint.readers.inputs.environment import connects_to, described_together, named_leftovers
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
 from momlint.readers.inputs.model import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package, Workspace
 from momlint.readers.inputs.topology_files.description import documents_of, workspace_of
-from momlint.readers.inputs.topology_files.facts import declared_hosts, declared_name, hosts_for_clients
+from momlint.readers.inputs.topology_files.designed_pieces import with_pieces
+from momlint.readers.inputs.topology_files.facts import declared_hosts, declared_name, hosts_for_clients, is_design
 
 _RELATIVE = "the path is relative to this file"
 _MAX_LISTED = 30
@@ -73,14 +75,10 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
         raise _NotFound(phrase("no-deployment-at-path", path=written), "`momlint inspect` shows what a folder holds")
     names = listed([deployment.name for deployment in deployments], _MAX_LISTED)
     deployed = [deployment for deployment in deployments if not deployment.is_test_data]
-    selected = (deployed or deployments) if name is None else deployments_named(name, deployments)
+    selected = (deployed or deployments) if name is None else _called(name, deployments, with_folders=model.design)
     if not selected:
         raise _NotFound(phrase("no-such-deployment", name=name, path=written, names=names), "correct `name`")
-    if name is not None and not selected[0].has_only_servers:
-        # The name of `kafka/prod` is its path if `rabbitmq/prod` has taken `prod`.
-        clusters = [other for other in deployments if other.has_only_servers and other not in selected]
-        selected = [*selected, *deployments_named(name, clusters)]
-    described = described_together(selected, loaded.checked, workspace)
+    described = _described(selected, deployments, loaded, workspace) if name else _chosen(selected, loaded, workspace)
     if not described:
         message = phrase("several-deployments", path=written, count=len(deployments), names=names)
         help_ = "select one with `deployment: {path: …, name: …}`; if they should be linked, check their addresses"
@@ -92,6 +90,63 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
     return deployment._replace(
         files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index), is_test_data=False
     )
+
+
+def _called(name: str, deployments: Sequence[Deployment], *, with_folders: bool) -> list[Deployment]:
+    """Return the deployments that a name selects, or else, `with_folders`, all those in a folder with that name."""
+    selected = deployments_named(name, deployments)
+    if selected and not selected[0].has_only_servers:
+        # The name of `kafka/prod` is its path if `rabbitmq/prod` has taken `prod`.
+        clusters = [other for other in deployments if other.has_only_servers and other not in selected]
+        return [*selected, *deployments_named(name, clusters)]
+    if selected or not with_folders:
+        return selected
+    folder = f"/{name}/"
+    return [
+        deployment
+        for deployment in deployments
+        if all(folder in "/" + relative_path(file).replace(os.sep, "/") for file in deployment.main_files)
+    ]
+
+
+def _chosen(deployments: Sequence[Deployment], loaded: LoadedTopology, workspace: Workspace) -> list[Deployment]:
+    """Return the deployments of a document whose ``deployment`` has no name.
+
+    `import` names each document after its deployment, so that name selects for a design. A file's only design gets
+    the whole path if it can, because any further broker there is a difference.
+    """
+    model = loaded.checked[0].model
+    assert model is not None
+    selections = [deployments]
+    if model.design and model.name and len(deployments) > 1:
+        # The document for one protocol of a deployment has a name such as `prod/nats`.
+        titled = _called(model.name, deployments, with_folders=True)
+        titled = titled or _called(model.name.rpartition("/")[0] or model.name, deployments, with_folders=True)
+        is_alone = len(documents_of(loaded.source.file, workspace)) == 1
+        selections = [deployments, titled] if is_alone else [titled, deployments]
+    for selected in filter(None, selections):
+        if described := _described(selected, deployments, loaded, workspace):
+            return described
+    return []
+
+
+def _described(
+    selected: Sequence[Deployment], deployments: Sequence[Deployment], loaded: LoadedTopology, workspace: Workspace
+) -> list[Deployment]:
+    """Return the `selected` deployments that a document describes, and the other `deployments` that belong to them."""
+    documents = loaded.checked
+    leftovers = [
+        deployment
+        for deployment in deployments
+        if deployment.is_leftover and any(connects_to(deployment, other) for other in selected)
+    ]
+    selected = [deployment for deployment in selected if deployment not in leftovers]
+    described = described_together(selected, documents, workspace)
+    if not is_design(documents):
+        return described + named_leftovers(leftovers, described, documents, workspace)
+    # A designed broker is missing if its service is removed, also if its file stays.
+    others = [deployment for deployment in deployments if deployment not in leftovers]
+    return with_pieces(described, others if described else selected, documents, workspace)
 
 
 def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[Deployment]:

@@ -227,7 +227,9 @@ class Resolver:
 
 
 def _report_imported_findings(context: ResolutionContext) -> None:
-    """Report the findings that `momlint import` recorded in the `findings` section."""
+    """Report the findings that `momlint import` recorded. With ``deployment``, the broker files decide instead."""
+    if any(model.deployment for _, model in context.models):
+        return
     recorded = [
         (Place(number, ("findings", context.source_index(number, ("findings",), position))), entry)
         for number, model in context.models

@@ -1,0 +1,81 @@
+"""Implements ``momlint import --design``: writes the deployments at a path as designs of their broker files."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+
+from momlint.base.access import reason
+from momlint.base.errors import UsageError
+from momlint.base.shell_words import shell_path
+from momlint.cli import exits, topologies
+from momlint.cli.console import complain, write
+from momlint.cli.converting.importing import document_name, quoted
+from momlint.cli.converting.references import deployment_key
+from momlint.model.network.export import design_lines
+from momlint.readers.inputs.discovery.discover import STDIN
+from momlint.readers.inputs.lookup import deployments_at
+from momlint.readers.inputs.model import Deployment
+from momlint.readers.inputs.opening import open_unit
+from momlint.run.reading import ReadingOptions
+from momlint.tools.flow.topology import topologies_of, unread_input
+
+
+def import_designs(
+    paths: Sequence[str], name: str | None, output: str | None, topology: str | None, reading: ReadingOptions
+) -> int:
+    """Write a document for each topology of each deployment. Raise `UsageError` for invalid input.
+
+    The deployments are found as for a ``deployment`` key, so other topology files have no effect.
+    """
+    path = paths[0]
+    if len(paths) > 1 or path == STDIN:
+        raise UsageError("--design takes one folder or file, which the design names as its `deployment`")
+    if output is not None and os.path.isfile(output) and os.path.getsize(output):
+        raise UsageError(f"--output: {output} already exists, and a design replaces no file; choose another name")
+    run = topologies.run_of(paths, reading)
+    if run.failures:
+        raise UsageError(*run.failures)
+    workspace, home = run.options.workspace(), os.path.dirname(output or "") or os.curdir
+    if not workspace.topology_access(os.path.join(home, "design.yaml")).has(path):
+        example = shell_path(os.path.join(path if os.path.isdir(path) else os.path.dirname(path), "design.yaml"))
+        raise UsageError(f"a design reads only the files below its folder; pass `--output {example}`, or use --root")
+    with run.reading():
+        try:
+            deployments = deployments_at(path, workspace)
+            wanted = deployments if topology else _running(deployments)
+            units = [open_unit(deployment, workspace) for deployment in wanted]
+        except OSError as error:
+            raise UsageError(f"{error.filename or path}: {reason(error)}") from error
+        selected = [part for part in topologies_of(units) if part.brokers]
+        if not selected:
+            raise topologies.nothing_found(path, "broker configuration to convert")
+        if topology is not None:
+            # A design is the whole deployment, so it needs each of its topologies.
+            units = [part.opened for part in topologies.called(selected, topology, path)]
+            selected = [part for part in selected if any(part.opened is unit for unit in units)]
+        complain(*(f"momlint: note: skipped: {gap}" for gap in unread_input(units, ())))
+        documents = []
+        for part in selected:
+            assert part.opened.deployment is not None
+            key = deployment_key(part.opened.deployment, deployments, path, home, workspace)
+            title = document_name(part, name, is_alone=len(selected) == 1)
+            documents.append("".join(design_lines(part.opened.joined[part.loaded.index], title, key, quoted)))
+    write("---\n".join(documents), output)
+    return exits.OK
+
+
+def _running(deployments: Sequence[Deployment]) -> list[Deployment]:
+    """Leave out test data and lone leftovers, with a note for each, unless there is nothing else."""
+    running, notes = [], []
+    for deployment in deployments:
+        if deployment.is_test_data:
+            notes.append(f"momlint: note: {deployment.name}: skipped: it is test data")
+        elif deployment.is_leftover and len(deployment.loose) == 1:
+            notes.append(f"momlint: note: {deployment.loose[0].file}: skipped: the project beside it does not run it")
+        else:
+            running.append(deployment)
+    if not running:
+        return [*deployments]
+    complain(*notes)
+    return running
