@@ -79,6 +79,8 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 continue  # the search has not followed these messages; AMQP definitions have no filters
             elif arc.max_hops is not None and usage.matches_any(arc.tail, entry.pattern):
                 continue  # the hop limit blocks the messages, not the filter
+            elif _is_used_backwards(relay, usage, number, position):
+                continue  # a `between` link needs the filter for its other direction
             elif relay.declared and not relay.publishes_anything and not after_takeover.may_use(number, position):
                 reported.add(entry.place)
                 tail = relay.names[arc.tail]
@@ -94,6 +96,14 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
 
 def _is_catch_all(entry: ArcFilter) -> bool:
     return entry.given is not None and entry.given.filter == ">" and entry.given.to is None
+
+
+def _is_used_backwards(relay: Relay, usage: FilterUsage, number: int, position: int) -> bool:
+    """Return whether the other direction of an arc's own link uses one of its filters."""
+    arc = relay.arcs[number]
+    # The two directions of a link have consecutive numbers.
+    others = (other for other in (number - 1, number + 1) if 0 <= other < len(relay.arcs))
+    return any(relay.arcs[other].link == arc.link and position not in usage.unused(other) for other in others)
 
 
 def _used_in_reverse(relay: Relay, usage: FilterUsage, number: int) -> Iterator[Place]:

@@ -188,6 +188,13 @@ def test_a_cut_fails_only_the_entries_that_require_the_route():
     }
 
 
+@pytest.mark.parametrize("entry", [{"filter": "line/#"}, {"filter": "line/#", "add": "site/"}])
+def test_a_two_way_link_needs_a_filter_that_one_direction_uses(entry):
+    links = link("plant", "hub"), {"between": ["cloud", "hub"], "topics": [entry, {"filter": "yard/#"}]}
+    report = momlint.check_text(text_of(*links, publications=at(plant="line/speed"), subscriptions=at(cloud="#")))
+    assert [finding.data["filter"] for finding in report.findings if finding.code == "MOM805"] == ["yard/#"]
+
+
 def test_trace_adds_the_prefix_of_the_publishers_broker(run, folder):
     stripping = link("rabbit", "hub", {"filter": "amq/topic/line/#", "strip": "amq/topic/"})
     topics = {"line/speed": {"publishers": ["rabbit"], "subscribers": ["hub"]}}
