@@ -26,3 +26,16 @@ topics:
   a/x: {{publishers: [hub], subscribers: [spoke]}}
 """
     assert [code for code in codes(text) if code in ("MOM801", "MOM807")] == expected
+
+
+def test_only_a_declared_subscriber_of_an_external_broker_gets_duplicates():
+    text = """\
+momlint: 1
+brokers: {plant: {}, cloud: {external: true}}
+routing: {protocol: relay}
+links:
+  - {id: first, from: plant, to: cloud}
+  - {id: second, from: plant, to: cloud}
+"""
+    assert codes(text) == []
+    assert codes(text + "topics: {readings: {publishers: [plant], subscribers: [cloud]}}\n") == ["MOM804"]

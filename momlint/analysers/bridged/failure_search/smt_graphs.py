@@ -205,7 +205,7 @@ class Graphs:
                 raise TooLarge
 
             def is_counted(place: Place, topic_class: TopicClass = topic_class) -> bool:
-                return not relay.topology.brokers[place[0]].external and classes.is_subscribed(topic_class, *place)
+                return relay.may_have_duplicates(place[0]) and classes.is_subscribed(topic_class, *place)
 
             for graph in self._copies(unrolled, is_counted):
                 is_exact = not (unrolled.forgets or relay.asks or graph is _ALWAYS_DUPLICATES)

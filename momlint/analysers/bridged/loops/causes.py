@@ -54,7 +54,7 @@ def duplicates_of(outcomes: Outcomes, analysed: AnalysedClass) -> Iterator[tuple
     relay, home = outcomes.relay, (analysed.topic_class.origin, Rewritten())
     for place, arriving in analysed.class_outcome.arrivals.items():
         copies = arriving + (place == home)
-        if copies < 2 or relay.topology.brokers[place[0]].external:
+        if copies < 2 or not relay.may_have_duplicates(place[0]):
             continue
         example = outcomes.classes.subscribed_example(analysed.topic_class, *place)
         if example is not None:

@@ -316,6 +316,10 @@ class Relay:
             return not self.wanted
         return self.topology.syntax != "amqp" and not self.topology.brokers[broker].prefix
 
+    def may_have_duplicates(self, broker: int) -> bool:
+        """Return whether a subscriber at `broker` is checked for duplicates. An external broker must declare it."""
+        return not (self.topology.brokers[broker].external and self.subscriptions_unknown(broker))
+
     @cached_property
     def _has_only_local_subscriptions(self) -> bool:
         return bool(self.wanted) and all(need.local for need in self.wanted)

@@ -73,14 +73,14 @@ class OriginProbe:
 
     def _record(self, analysed: Iterable[AnalysedClass]) -> None:
         """Add the connections of the loops and duplicates of some classes to the known ones."""
-        arcs, brokers = self._relay.arcs, self._relay.topology.brokers
+        arcs = self._relay.arcs
         for topic_class, outcome in analysed:
             looping = {arcs[arc].connection for arc in (*outcome.looping, *(step.arc for step in outcome.growth))}
             self._looping |= looping
             self._faulty |= looping
             for place, ways in outcome.ways.items():
                 paths = [(), ways[0]] if place == (topic_class.origin, Rewritten()) else ways
-                if len(paths) < 2 or brokers[place[0]].external:
+                if len(paths) < 2 or not self._relay.may_have_duplicates(place[0]):
                     continue
                 if self._searcher.classes.is_subscribed(topic_class, *place):
                     first, second = ({arcs[step.arc].connection for step in path} for path in paths)

@@ -196,8 +196,7 @@ class _FamilySearch:
         for (broker, topic), count in _copies(analysed).items():
             if broker in self._exits:
                 names[broker] += 1
-                external = self._relay.topology.brokers[broker].external
-                may_be_unheard = external or self.narrow.merges
+                may_be_unheard = not self._relay.may_have_duplicates(broker) or self.narrow.merges
                 if count > 1 and (may_be_unheard or not self.narrow.is_subscribed(analysed.topic_class, broker, topic)):
                     return True
         return self._trees_rename and any(count > 1 for count in names.values())

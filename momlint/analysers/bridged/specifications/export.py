@@ -157,7 +157,7 @@ class Export:
             is_subscribed = relay.subscriptions_unknown(broker) or self._matches_any(
                 relay.wanted_at.get(broker, ()), self.tokens[name]
             )
-            if is_subscribed and not relay.topology.brokers[broker].external:
+            if is_subscribed and relay.may_have_duplicates(broker):
                 rows.add((colour, broker, name))
         return self.table(("colour", "node", "name"), rows)
 
