@@ -57,6 +57,7 @@ class Unshown(enum.StrEnum):
     NETWORK = "client-network"
     PORT = "client-port"
     TLS = "client-tls"
+    SASL = "client-sasl"
     ADVERTISED = "client-advertised"
 
 

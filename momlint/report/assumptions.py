@@ -40,6 +40,7 @@ _CLIENT_CONDITIONS: Final = {
     "client-network": ("has a network path to its broker", "have a network path to their brokers"),
     "client-port": ("uses a port that accepts it", "use ports that accept them"),
     "client-tls": ("has matching TLS settings", "have matching TLS settings"),
+    "client-sasl": ("uses a SASL security protocol", "use a SASL security protocol"),
     "client-advertised": ("reaches the advertised addresses", "reach the advertised addresses"),
     "client-login": ("logs in", "log in"),
     "client-permission": ("has permission", "have permission"),
@@ -152,6 +153,7 @@ _BRIEFLY: Final = {
 #: The short verdict's verb phrase for the conditions of clients that it groups.
 _CLIENTS_BRIEFLY: Final[dict[str, str]] = {
     **dict.fromkeys(Unshown, "connect"),
+    "client-sasl": "use SASL",
     "client-group": "have permission",
     "client-acks": "use `acks=all`",
     **dict.fromkeys(("client-writes", "client-reads"), "use these topics"),

@@ -42,6 +42,7 @@ class Case(NamedTuple):
 
 MQTT5 = "bridge_protocol_version mqttv50"
 QUEUE_QOS0 = "queue_qos0_messages true\n"
+PER_LISTENER = "per_listener_settings true\n"
 CASES = {
     "out-qos-0": Case(("topic t out 0",), "MOM820"),
     "out-default-qos": Case(("topic t out",), "MOM820"),
@@ -109,6 +110,29 @@ def test_durable_agrees_with_an_outage(name: str, survived: dict[str, set[str]],
     assert (survived[name] == BOTH) == (case.code is None)
     if case.code == "MOM820":
         assert NOTICED not in survived[name]
+
+
+def test_per_listener_settings_agree_with_an_outage(tmp_path: Path) -> None:
+    """The result depends on the installed release: 2.0.12 to 2.0.22 lose the incoming messages."""
+    files, ports = on_loopback(dict.fromkeys(("hub", "edge"), PER_LISTENER + LISTENER))
+    paths, proxies = {}, {}
+    (tmp_path / "run").mkdir()
+    with ExitStack() as stack:
+        for name in ("in", "out"):
+            proxies[name] = stack.enter_context(proxy_to(ports["hub"]))
+            files["edge"] += bridge(name, f"127.0.0.1:{proxies[name].port}", f"topic {name} {name} 1")
+        for name in files:
+            stack.enter_context(started(name, files, ports, tmp_path / "run"))
+        for name in proxies:
+            source, target = ends_of(name)
+            paths[name] = path_of(stack, ports[source], ports[target], name)
+        survived = survivors(paths, proxies)
+    for name in proxies:
+        files = dict.fromkeys(("hub", "edge"), PER_LISTENER + LISTENER)
+        files["edge"] += bridge("up", "hub.example:1883", f"topic t {name} 1")
+        source, target = ends_of(name)
+        topics = f"topics:\n  t: {{publishers: [{source}], subscribers: [{target}], durable: true}}\n"
+        assert codes_of(write(tmp_path, files, topics)) == (set() if survived[name] == BOTH else {"MOM820"})
 
 
 #: `alarm` fails over to the standby, which does not forward `log`. `meter` has no standby, and `status` avoids the hub.

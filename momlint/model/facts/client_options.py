@@ -24,3 +24,5 @@ class ClientOption(NamedTuple):
     durability: Durability
     #: Whether it loses messages only in a cluster of several members, as ``acks=1`` does.
     needs_replicas: bool = False
+    #: Whether a setting of the broker decides it, whatever the client asks for.
+    is_imposed: bool = False

@@ -143,5 +143,7 @@ class Account(NamedTuple):
     inlet: Callable[[str], Inlet | None] | None = None
     #: The prefix that the listener adds to the session's topics.
     mount: str = ""
+    #: The options that the broker imposes on the session.
+    options: tuple[ClientOption, ...] = ()
     #: Why the user may have a right that `right` refuses, as a clause that follows "unless".
     doubt: str = ""

@@ -57,6 +57,8 @@ class Feature(NamedTuple):
 
     is_offered: bool | None
     at: At | None = None
+    #: Why the broker refuses the connections of a service, unless the cause is a missing plugin.
+    wording: RefusalWording | None = None
 
 
 class FeatureNeed(NamedTuple):
@@ -97,9 +99,13 @@ class Connection(NamedTuple):
     peer: str = ""
     #: Whether no setting mentions TLS. A client library then uses none, unless the application's code enables it.
     omits_tls: bool = False
+    #: Whether its protocol works without SASL, and no setting shows that it uses SASL.
+    omits_sasl: bool = False
     #: Its SASL mechanism in upper case, or `ANY_MECHANISM`. It is empty if a setting turns SASL off.
     mechanism: str | None = None
     mechanism_at: At | None = None
+    #: The mechanisms that it tries if the listener lacks `mechanism`.
+    other_mechanisms: tuple[str, ...] = ()
     #: The setting that gives the port, if that is apart from the host.
     port_at: At | None = None
 

@@ -74,8 +74,8 @@ class Listener(NamedTuple):
     #: An empty host stands for the broker's own host name. An empty text means that the listener is not advertised.
     advertised: Address | None = None
     name: str = ""
-    #: The users of each SASL mechanism. The mapping is empty if it has no SASL, and None if that is unknown.
-    mechanisms: Mapping[str, UserList] | None = None
+    #: Each SASL mechanism with its own users, if any. The mapping is empty without SASL, and None if that is unknown.
+    mechanisms: Mapping[str, UserList | None] | None = None
     #: The settings that choose its security protocol and its mechanisms, if they are not at `at`.
     protocol_at: At | None = None
     mechanisms_at: At | None = None

@@ -15,6 +15,7 @@ from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.findings.verdict import Condition, Standing
+from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName, Direction, NameKind
 from momlint.model.facts.stores import Location
 from momlint.model.network.applications import (
@@ -144,7 +145,7 @@ class _Judge:
 
                 self.problems.append(unbound_problem(hop, key))
         names = tuple(self._name(application, use, account) for use in session.uses)
-        hop = self._with_account(hop._replace(names=names, options=session.options), session, account)
+        hop = self._with_account(hop._replace(names=names), session, account)
         if other_nodes := tuple(dict.fromkeys(other.node for other in others if other.node != account.node)):
             hop = hop._replace(other_nodes=other_nodes, standbys=self._standbys(hop, session, attempts, accounts))
         # The application may fall back on an address in another setting.
@@ -186,6 +187,7 @@ class _Judge:
             grants_at=account.grants_at,
             grants=account.grants,
             mount=account.mount,
+            options=_options(session, account),
             start=None if start is None else _condition(start),
             required_queues=tuple(_required_queue(use, hop, account) for use in required),
         )
@@ -347,6 +349,13 @@ def _routing_keys(owner: Broker, session: ClientSession, account: Account) -> tu
             return ()
         keys.append(ClientName(use.kind, use.name, location_of(owner, use.at), use.direction, is_missing=not is_routed))
     return tuple(keys)
+
+
+def _options(session: ClientSession, account: Account) -> tuple[ClientOption, ...]:
+    """Return the options in effect. One that the broker may override counts as unstated, so the verdict assumes it."""
+    doubted_names = {option.name for option in account.options if option.durability.state == "unknown"}
+    options = (*session.options, *account.options)
+    return tuple(option for option in options if option.name not in doubted_names or option.durability.state == "lost")
 
 
 def _is_alternative(other: ClientHop, refused: ClientHop) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 import tempfile
+from collections.abc import Mapping
 from pathlib import Path
 
 import momlint
@@ -21,6 +22,7 @@ _CLIENT_CONDITIONS = {
     "client-network": "connect",
     "client-port": "connect",
     "client-tls": "connect",
+    "client-sasl": "connect",
     "client-advertised": "connect",
     "client-login": "login",
     "client-permission": "permission",
@@ -51,6 +53,11 @@ def check(deployment: Deployment) -> Report:
     with tempfile.TemporaryDirectory() as folder:
         deployment.write(Path(folder))
         return momlint.check(folder, root=folder, jobs=1)
+
+
+def check_texts(files: Mapping[str, str]) -> Report:
+    """Return momlint's report on a folder with these files."""
+    return check(Deployment(0, "", "", files))
 
 
 def alarms(report: Report) -> list[Finding]:

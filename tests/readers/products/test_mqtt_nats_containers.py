@@ -10,7 +10,7 @@ DEFAULT = "/mosquitto/config/mosquitto.conf"
 MOSQUITTO = "eclipse-mosquitto:2"
 LEAF = 'leafnodes { remotes: [{url: "nats://far.example"}] }'
 NANOMQ = 'bridges.mqtt.b { server = "mqtt-tcp://far.example:1883", forwards = ["a"] }'
-EMQX = 'bridges.mqtt.b { server = "far.example:1883", egress.local.topic = a }'
+EMQX = 'bridges.mqtt.b { server = "far.example:1883", egress { local.topic = a, remote.topic = a } }'
 BRIDGE = mosquitto("far.example")
 
 

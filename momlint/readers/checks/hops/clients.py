@@ -15,6 +15,7 @@ from momlint.model.network.hop_facts import Connection, Mismatch, RefusalWording
 from momlint.model.network.model import Listener
 from momlint.model.network.outcomes import ConditionOutcome
 from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials
+from momlint.readers.checks.certainty import doubted
 from momlint.readers.checks.hops.connecting import connect_outcome, unreachable_outcomes
 from momlint.readers.checks.hops.logging_in import login_outcome
 from momlint.readers.checks.hops.remote import Remote
@@ -69,7 +70,8 @@ def judge_client(
         return unreachable_outcomes(owner, connection, remote)
     if remote.broker is None or is_other_interface or not connection.service:
         return [_assumed(condition, "the address is for another interface of the broker") for condition in _CONDITIONS]
-    services = _VERSIONS.get(protocol, (protocol,)) + (() if has_scheme else _TRANSPORTS.get(protocol, ()))
+    versions = _VERSIONS.get(protocol, (protocol,))
+    services = versions + (() if has_scheme else _TRANSPORTS.get(protocol, ()))
     sole = _sole_listener(remote.broker, services) if remote.port is None else remote.listener
     connection = connection._replace(
         service=next((service for service in services if sole and service in sole.services), services[0]),
@@ -83,10 +85,18 @@ def judge_client(
         connection = connection._replace(uses_tls=False)
     has_port = address is None or address.port is not None
     connect = connect_outcome(owner, connection, remote if has_port else _at_refusing_port(remote, services))
+    if connect.problem is not None and _refuses_only_this_version(remote.broker, connection.service, versions):
+        connect = connect._replace(problem=doubted(connect.problem, "the client uses another version of the protocol"))
     if protocol not in remote.broker.family.client_protocols:
         return [connect, _assumed(Condition.LOGIN, f"momlint does not check the clients of `{remote.name}`")]
     login = login_outcome(owner, connection, remote._replace(listener=sole))
     return [connect, login._replace(problem=None) if connect.standing is Standing.BROKEN else login]
+
+
+def _refuses_only_this_version(broker: Broker, service: str, services: tuple[str, ...]) -> bool:
+    """Return whether a broker has switched off `service`, but may offer another that the client's URL can stand for."""
+    refused = {name for name in services if name in broker.features and broker.features[name].is_offered is False}
+    return service in refused and len(refused) < len(services)
 
 
 def blaming_port(outcome: ConditionOutcome, owner: Broker, connection: Connection) -> ConditionOutcome:

@@ -17,7 +17,7 @@ from momlint.model.network.model import Listener
 from momlint.model.network.outcomes import ConditionOutcome
 from momlint.readers.checks.address_problems import address_fault, manifest_advice
 from momlint.readers.checks.certainty import doubt_about, graded
-from momlint.readers.checks.hops.remote import Remote, mismatch_outcome
+from momlint.readers.checks.hops.remote import Remote, mismatch_outcome, refusal
 
 _NOT_IN_INPUT: Final = [
     ConditionOutcome(condition, Standing.ASSUMED, "the input does not show the broker at this address")
@@ -168,6 +168,8 @@ def _service_disabled(broker: Broker, connection: Connection, remote: Remote) ->
     feature = remote.broker.features.get(connection.service)
     if feature is None or feature.is_offered is not False or not remote.is_direct:
         return None
+    if feature.wording is not None:
+        return refusal(broker, connection.at, remote, Condition.CONNECT, wording=feature.wording, cause=feature.at)
     return mismatch_outcome(
         broker, connection, remote, condition=Condition.CONNECT, mismatch=Mismatch.SERVICE_DISABLED, cause=feature.at
     )
@@ -211,6 +213,8 @@ def _unshown(broker: Broker, connection: Connection, address: Address, remote: R
         yield Unshown.TLS, unknown_ends
     if connection.uses_tls or (listener is not None and listener.uses_tls):
         yield Unshown.TLS, "momlint does not check certificates"
+    if connection.omits_sasl and listener is not None and listener.mechanisms:
+        yield Unshown.SASL, "the listener needs SASL, and the input does not show the client's security protocol"
     are_containers = broker.has_own_network and remote.broker.has_own_network
     if not (are_containers and is_internal(address.host)):
         ends = "the two brokers" if remote.party == "link" else "the client and the broker"

@@ -77,7 +77,7 @@ def _sasl_refusal(broker: Broker, connection: Connection, remote: Remote) -> Con
             phrase("sasl-unexpected", port=listener.port),
             "use a listener with SASL, or add SASL to this one",
         )
-    elif offered and mechanism not in (ANY_MECHANISM, *listener.mechanisms):
+    elif offered and {ANY_MECHANISM, *listener.mechanisms}.isdisjoint((mechanism, *connection.other_mechanisms)):
         fault, advice = phrase("mechanism-not-offered", mechanism=mechanism, port=listener.port), f"use {offered}"
         cause = listener.mechanisms_at
     elif offered and all(login.is_malformed for login in connection.logins):

@@ -14,8 +14,14 @@ from momlint.model.facts.clients import ClientProtocol, NearbyBroker
 from momlint.readers.products.applications.companions import ClientConnection, Companions
 from momlint.readers.products.applications.endpoints import AddressSetting, endpoint_of
 from momlint.readers.products.applications.names import UsedName, names_in
-from momlint.readers.products.applications.options import StatedOption, client_id_in, options_in, transaction_in
-from momlint.readers.products.applications.settings import Binding, ClientSetting
+from momlint.readers.products.applications.options import (
+    StatedOption,
+    client_id_in,
+    options_in,
+    producer_conflict,
+    transaction_in,
+)
+from momlint.readers.products.applications.settings import Binding, ClientSetting, RefusedSetting
 from momlint.source.origin import Sourced
 
 #: A file with more addresses is a list of brokers, and not the settings of a client.
@@ -35,6 +41,8 @@ class BrokerUsage(NamedTuple):
     options: Sequence[StatedOption] = ()
     client_id: Sourced | None = None
     transaction: ClientSetting | None = None
+    #: A setting that the client library refuses because of another one.
+    conflict: RefusedSetting | None = None
 
 
 def usages_of(
@@ -80,6 +88,9 @@ def usages_of(
                     client_id=client_id_in(usable, protocol),
                     transaction=transaction_in(usable, protocol),
                 )
+                if protocol == "kafka":
+                    only_reads = {name.direction for name in names if name.kind == "topic"} == {"reads"}
+                    usage = usage._replace(conflict=producer_conflict(usable, only_reads=only_reads))
             usages.append(usage)
     return usages
 

@@ -12,8 +12,8 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.model.facts.client_options import NEEDED_OPTIONS
 from momlint.model.facts.clients import ClientProtocol
-from momlint.readers.products.applications.keys import SettingKey, directions_in
-from momlint.readers.products.applications.settings import ClientSetting
+from momlint.readers.products.applications.keys import SettingKey, connection_name, directions_in
+from momlint.readers.products.applications.settings import Binding, ClientSetting, RefusedSetting
 from momlint.readers.products.applications.table import key_table
 from momlint.source.origin import Sourced
 
@@ -45,6 +45,7 @@ _ENDINGS: Final = {
     "clientidentifier": "id",
 }
 _MAX_WORDS: Final = 3
+_IDEMPOTENCE: Final = ("enable", "idempotence")
 _VALUES: Final = (
     OptionValues("acks", ("all", "-1")),
     OptionValues("acks", ("0", "none"), phrase("client-waits-for-nothing"), "set `acks` to `all`"),
@@ -113,6 +114,36 @@ def transaction_in(settings: Sequence[ClientSetting], protocol: ClientProtocol) 
         if (is_id and setting.known) or (key.role == "guarantee" and setting.text.lower().startswith("exactly_once")):
             return setting
     return None
+
+
+def producer_conflict(settings: Sequence[ClientSetting], *, only_reads: bool) -> RefusedSetting | None:
+    """Return the setting with which Kafka's clients refuse to create a transactional or an idempotent producer.
+
+    `only_reads` means that the settings name only topics that the client reads. It then has a producer only if it
+    has transactions.
+    """
+    usable = [setting for setting in settings if directions_in(setting.key) != {"reads"}]
+    switches = [setting for setting in usable if setting.key.words[-2:] == _IDEMPOTENCE]
+    transaction = transaction_in(usable, "kafka")
+    demand = transaction or next((switch for switch in switches if switch.is_on and not only_reads), None)
+    if demand is None:
+        return None
+    losing = [option.at for option in options_in(usable, "kafka") if option.values.reason]
+    conflicts = [(setting, "all") for setting in usable if _option_of(setting.key) and setting.value in losing]
+    if transaction is not None and all(switch.is_on is False for switch in switches):
+        conflicts += [(switch, "true") for switch in switches]
+    for refused, needed in conflicts:
+        if _producer_of(refused.key) == _producer_of(demand.key):
+            is_stray = Binding.STRAY in (refused.binding, demand.binding)
+            doubt = refused.doubt or demand.doubt or ("its code does not read both settings" if is_stray else "")
+            why = phrase("producer-settings-conflict", name=refused.name, other=demand.name)
+            return RefusedSetting(refused.value, why, f"set it to `{needed}`, or remove it", doubt, "kafka")
+    return None
+
+
+def _producer_of(key: SettingKey) -> tuple[str, ...]:
+    """Return the words that distinguish the producer of a key from the client's other producers."""
+    return tuple(word for word in connection_name(key) if word not in ("acks", *_IDEMPOTENCE))
 
 
 def _row_of(setting: ClientSetting) -> OptionValues | None:

@@ -154,7 +154,7 @@ def _fault(owner: BrokerBuilder, usage: BrokerUsage, refused: Sequence[RefusedSe
     for refusal in refused:
         if not refusal.may_connect and refusal.protocol in (None, usage.dialling.protocol):
             return _located(owner, refusal)
-    return None
+    return None if usage.conflict is None else _located(owner, usage.conflict)
 
 
 def _located(owner: BrokerBuilder, refusal: RefusedSetting) -> SettingsFault:
@@ -197,6 +197,7 @@ def _session(owner: BrokerBuilder, usage: BrokerUsage, namespace: str) -> Client
             login_at=None if dialling.user_at is None else owner.at(dialling.user_at),
             port_at=None if target.port_at is None else owner.at(target.port_at),
             omits_tls=dialling.omits_tls,
+            omits_sasl=dialling.protocol == "kafka" and dialling.mechanism is None,
             mechanism=None if dialling.mechanism is None else dialling.mechanism.value,
             mechanism_at=None if dialling.mechanism is None else owner.at(dialling.mechanism),
         )

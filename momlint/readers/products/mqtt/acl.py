@@ -6,6 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import phrase
+from momlint.base.spelling import closest
+from momlint.base.versions import Version
 from momlint.model.network.locations import At
 from momlint.model.network.model import Filter, Route
 from momlint.model.network.rights import Grant, RefusingRule, RequiredRight
@@ -19,6 +22,8 @@ from momlint.source.template_variables import unknown_names
 MAX_FILTERS: Final = 500
 #: Matches ``topic read a/#``. The groups hold the keyword, the optional access, and the filter or the user name.
 _LINE: Final = re.compile(r"\s*(user|topic|pattern)\s+(?:(read|write|readwrite|deny)\s+)?(\S.*)")
+_KEYWORDS: Final = ("user", "topic", "pattern")
+_ACCESS_TYPES: Final = ("read", "write", "readwrite", "deny")
 
 
 class AclRule(NamedTuple):
@@ -29,8 +34,19 @@ class AclRule(NamedTuple):
     filter: str
 
 
+class AclFault(NamedTuple):
+    """The `text` in an ACL file for which Mosquitto exits. `why` is a phrase."""
+
+    text: Sourced
+    why: str
+    advice: str
+
+
 def read_acl(data: bytes) -> list[AclRule] | None:
-    """Return the rules of an ACL file, or None if it has a placeholder or an unknown line."""
+    """Return the rules of an ACL file, or None if it has a placeholder or an unknown line.
+
+    A misspelt access type counts as the one that it resembles, so that it gets no finding besides its `AclFault`.
+    """
     rules, user = [], ""
     for _, line in _lines(data):
         match = _LINE.match(line.rstrip())
@@ -38,8 +54,12 @@ def read_acl(data: bytes) -> list[AclRule] | None:
             return None
         if match[1] == "user":
             user = match[3]
-        else:
-            rules.append(AclRule(user if match[1] == "topic" else None, match[2] or "readwrite", match[3]))
+            continue
+        access, filter_ = match[2] or "readwrite", match[3]
+        if match[2] is None and " " in filter_:
+            written, filter_ = filter_.split(maxsplit=1)
+            access = closest(written.lower(), _ACCESS_TYPES) or "readwrite"
+        rules.append(AclRule(user if match[1] == "topic" else None, access, filter_))
     return rules
 
 
@@ -68,8 +88,51 @@ def first_invalid_line(data: bytes) -> int | None:
     for number, line in enumerate(text.split("\n"), 1):
         word = line.strip().partition(" ")[0]
         # Only a word of ASCII letters counts as an unknown keyword, and not if it is all in upper case.
-        if word.isascii() and word.isalpha() and not word.isupper() and word not in ("user", "topic", "pattern"):
+        if word.isascii() and word.isalpha() and not word.isupper() and word not in _KEYWORDS:
             return number
+    return None
+
+
+def first_refused_rule(file: File, version: Version) -> AclFault | None:
+    """Return the first fault in the comments and in the lines with a known keyword. A template has none."""
+    text = decode(file.data)[0]
+    if "{%" in text.text or "<%" in text.text:
+        return None
+    for number, line in enumerate(text.lines):
+        if not unknown_names(line) and (fault := _line_fault(line.rstrip(), version)):
+            (start, end), why, advice = fault
+            span = At(number, start, number, end).span
+            return AclFault(Sourced(line[start:end], file.name, text, span), why, advice)
+    return None
+
+
+def _line_fault(line: str, version: Version) -> tuple[tuple[int, int], str, str] | None:
+    """Return the columns, the phrase and the advice for a line that Mosquitto refuses. Only spaces separate words."""
+    words = list(re.finditer("[^ ]+", line))
+    if not words or line.startswith("#"):
+        return None
+    keyword, *arguments = words
+    if line.lstrip().startswith("#"):
+        start = line.index("#")
+        return (start, start + 1), phrase("acl-comment-indented"), "move the `#` to the start of the line"
+    if keyword[0] not in _KEYWORDS:
+        has_tab = "\t" in keyword[0] and line.split(maxsplit=1)[0] in _KEYWORDS
+        return (keyword.span(), phrase("acl-tab"), "replace each tab with a space") if has_tab else None
+    if not arguments:
+        return keyword.span(), phrase("acl-line-incomplete", keyword=keyword[0]), "complete the line, or remove it"
+    if keyword[0] == "user":
+        return None
+    if len(arguments) > 1:
+        access = arguments.pop(0)
+        if access[0] not in _ACCESS_TYPES:
+            advice = "write `read`, `write`, `readwrite` or `deny` before the topic, and no comment after it"
+            return access.span(), phrase("acl-access-unknown", access=access[0][:80]), advice
+        if access[0] == "deny" and not version.at_least(2):
+            return access.span(), phrase("acl-deny-too-new"), "upgrade to Mosquitto 2, or allow only the other topics"
+    start = arguments[0].start()
+    if not is_filter(line[start:].strip()):
+        advice = "use `+` and `#` only as whole levels, and `#` only at the end; move a comment to its own line"
+        return (start, len(line)), phrase("acl-filter-invalid"), advice
     return None
 
 
@@ -112,7 +175,7 @@ def refusing_rule(file: File, user: str, client: str | None, need: RequiredRight
         if action in rule.access or not any(overlap(grant.pattern or "", need.name) for grant in grants):
             continue
         text = decode(file.data)[0]
-        if match := _LINE.match("".join(text.lines[at.line : at.line + 1])):
+        if (match := _LINE.match("".join(text.lines[at.line : at.line + 1]))) and match[2]:
             word = Sourced(rule.access, file.name, text, At(at.line, match.start(2), at.line, match.end(2)).span)
             advice = f"change `{rule.access}` to `{action}` if it is a mistake; otherwise add a line with `{action}`"
             if rule.access == "deny":

@@ -8,6 +8,7 @@ from functools import cache, partial
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientGrant, Direction, Filters
 from momlint.model.facts.stores import Location
 from momlint.model.network.applications import Account, ApplicationUse, ClientSession
@@ -51,7 +52,11 @@ def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | No
     def account(broker: Broker, session: ClientSession) -> Account:
         port = session.port if session.port in broker.ports else None
         account_of_user = at_port(broker, port)
-        return account_of_user(session.user)
+        offline_queue = server_of(broker).offline_queue
+        if offline_queue.state == "kept":
+            return account_of_user(session.user)
+        imposed = ClientOption("session", "reads", offline_queue, is_imposed=True)
+        return account_of_user(session.user)._replace(options=(imposed,))
 
     return account
 

@@ -16,7 +16,7 @@ from momlint.readers.products.executable_launch import Program, Startup, options
 from momlint.readers.products.mqtt import EMQX, NANOMQ
 from momlint.readers.products.mqtt.emqx_bridges import read_bridges
 from momlint.readers.products.mqtt.emqx_clusters import read_seeds
-from momlint.readers.products.mqtt.emqx_environment import SUPPORTED, add_environment
+from momlint.readers.products.mqtt.emqx_environment import SUPPORTED, add_environment, with_upper_case_names
 from momlint.readers.products.mqtt.emqx_listeners import read_admission, read_listeners
 from momlint.readers.products.mqtt.emqx_plugin_environment import add_bridge_variables, bridge_variables
 from momlint.readers.products.mqtt.emqx_settings import echo_of, read_settings
@@ -70,6 +70,9 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
     startup = start(_EMQX, container, context)
     if startup is None:
         return None
+    if context.version.at_least(5):
+        container = with_upper_case_names(container)
+        context = context._replace(container=context.container and with_upper_case_names(context.container))
     layers = [path for layer in _LAYERS for path in container.paths if path.endswith("/" + layer.removeprefix("../"))]
     broker = _read(startup, context, "", layers, container)
     supported = [SUPPORTED, *(f"{name}$" for name in bridge_variables(container, context))]

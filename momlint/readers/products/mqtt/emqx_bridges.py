@@ -5,12 +5,14 @@ Bridges to other systems, such as databases, are not routes.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
+from momlint.findings.verdict import Condition
 from momlint.model.network.addresses import Address
-from momlint.model.network.hop_facts import Connection
+from momlint.model.network.hop_facts import Connection, Prerequisite
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import ClientId, End, Filter, Route
 from momlint.readers.products.builder import BrokerBuilder
@@ -23,7 +25,16 @@ from momlint.readers.products.mqtt.emqx_guarantees import durability_of, with_gu
 from momlint.readers.products.mqtt.emqx_republishing import republishing, with_direct_dispatch
 from momlint.readers.products.mqtt.emqx_rules import RuleReader
 from momlint.readers.products.mqtt.emqx_sql import parse_sql
-from momlint.readers.products.mqtt.hocon_values import entry_at, is_off, is_set, last_entries, map_of, text_of, value_of
+from momlint.readers.products.mqtt.hocon_values import (
+    entry_at,
+    is_off,
+    is_set,
+    last_entries,
+    map_of,
+    named_entry,
+    text_of,
+    value_of,
+)
 from momlint.readers.products.mqtt.nanomq_entries import ignores_enable, is_usable
 from momlint.readers.products.mqtt.server import server_of
 from momlint.readers.products.settings import (
@@ -36,10 +47,19 @@ from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
+_EGRESS_TOPIC: Final = ("egress", "remote", "topic")
+
 
 def read_bridges(broker: BrokerBuilder, root: Map, context: ReaderContext, *, flat: bool) -> None:
     """Add the routes that a parsed configuration declares. `flat` is true if it has the older format."""
     _Reader(broker, root, context, flat=flat).run()
+
+
+def _remote_topic(bridge: Map) -> ConfigEntry | None:
+    """Return the topic to which an EMQX bridge publishes. The first releases of 5 have a `direction` and no block."""
+    if value_of(bridge.get("direction")).lower() == "egress":
+        return bridge.get("remote_topic")
+    return entry_at(bridge, *_EGRESS_TOPIC)
 
 
 class _Reader(RuleReader):
@@ -155,13 +175,14 @@ class _Reader(RuleReader):
             if direction is not None and direction.text.lower() == side:
                 filters.extend(self.mapped(block.get(f"{source}_topic"), block.get(f"{target}_topic")))
         # EMQX rules can also send messages to a bridge, and republish the messages that it receives.
-        egress, ingress = map_of(block.get("egress")), map_of(block.get("ingress"))
-        if self.broker.kind == "emqx" and not self.flat:
-            outward += self.from_rules(name, entry_at(egress, "remote", "topic") if egress is not None else None)
-            if ingress is not None:
-                inward += self.republished(name, entry_at(ingress, "remote", "topic"))
+        has_rules = self.broker.kind == "emqx" and not self.flat
+        if has_rules:
+            outward += self.from_rules(name, _remote_topic(block))
+            inward += self.republished(name, entry_at(block, "ingress", "remote", "topic"))
         first = len(self.broker.routes)
         self.add_routes(name, address, outward, inward, entry.key_at, guarded=guarded, blocks=(block, inner))
+        if has_rules and _remote_topic(block) is None and block.get("forwards") is None:
+            self.need_target(name, block, _EGRESS_TOPIC, self.broker.routes[first:])
         if not guarded:
             one_client = self.flat or self.broker.kind == "nanomq"
             numbers = range(first, len(self.broker.routes))
@@ -178,6 +199,28 @@ class _Reader(RuleReader):
             self.broker.client_ids.append(
                 ClientId(client.text, explicit=True, address=address, at=client.at, advice=help_)
             )
+
+    def need_target(self, name: str, block: Map, path: tuple[str, ...], routes: Sequence[Route]) -> None:
+        """Break the outgoing route of an EMQX bridge or action that lacks the remote topic at `path`."""
+        links = tuple(route.at for route in routes if route.outward)
+        parents = (entry_at(block, *path[:length]) for length in range(1, len(path)))
+        is_unread = any(parent and (not isinstance(parent.value, Map) or parent.value.partial) for parent in parents)
+        if not links or is_unread:  # An unread part has its own finding.
+            return
+        key = ".".join(path)
+        self.broker.prerequisites.append(
+            Prerequisite(
+                links[0],
+                f"`{name[:80]}` has `{key}`",
+                is_met=False,
+                fault=phrase("bridge-without-target", name=name[:80], key=key),
+                advice=f'set its `{key}`; `"${{topic}}"` keeps the topic of each message',
+                links=links,
+                condition=Condition.FILTER,
+                doubt="" if server_of(self.broker).has_final_bridges else "a setting that was not read adds it",
+                is_contradiction=True,
+            )
+        )
 
     def usable_entries(self, entry: ConfigEntry | None, *, outward: bool) -> Iterator[Value]:
         """Yield the entries of `forwards` or `subscription` that the broker uses."""
@@ -253,7 +296,7 @@ class _Reader(RuleReader):
         connectors, called = self.block(self.root, "connectors", "mqtt"), text_of(block.get("connector"))
         if called is not None and self.broker.is_unknown(called.text, called.at, "connector name"):
             return None
-        connector_entry = connectors.get(called.text.lower()) if connectors and called else None
+        connector_entry = named_entry(connectors, called.text) if called else None
         parents = self.root, map_of(self.root.get("connectors")), connectors
         if connector_entry is None and not any(parent.partial for parent in parents if parent):
             missing, at = called or (entry.key, entry.key_at)
@@ -281,6 +324,8 @@ class _Reader(RuleReader):
         if outward or inward:
             name = f"{section}.{entry.key}"
             self.add_routes(name, address, outward, inward, entry.key_at, guarded=False, blocks=(block, connector))
+            if topic is None:
+                self.need_target(entry.key, block, ("parameters", "topic"), self.broker.routes[-1:])
             session = self.sessions.setdefault(connector_entry.key, ConnectorSession(connector, {}))
             session.channels[len(self.broker.routes) - 1] = block
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.settings import add_text
 from momlint.source.generated import TextBuilder
@@ -13,6 +14,19 @@ from momlint.source.values import Scalar
 
 #: The variables that define links. A number in the name selects a list item, which is not supported.
 SUPPORTED = r"EMQX_(?!.*__[0-9]+(?:__|$))(?:BRIDGES|CONNECTORS|ACTIONS|SOURCES|RULE_ENGINE)(?:__[\w-]+)?$"
+
+
+def with_upper_case_names(container: Container) -> Container:
+    """Return a container of EMQX 5 or later with one spelling for the variables of its settings.
+
+    The prefix ``EMQX_`` must be in upper case. EMQX converts the rest to lower case, and applies the variables in the
+    order of their names. A name without ``__`` stays as it is, because a start script may read it.
+    """
+    environment = dict(container.environment)
+    for name in sorted(container.environment):
+        if name.startswith("EMQX_") and "__" in name and not name.isupper():
+            environment[name.upper()] = environment.pop(name)
+    return container._replace(environment=environment)
 
 
 def add_environment(broker: BrokerBuilder, environment: Mapping[str, Sourced]) -> int | None:

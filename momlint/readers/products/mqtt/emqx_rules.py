@@ -39,6 +39,10 @@ class EmqxRule(NamedTuple):
     actions: list[Value]
     statement: RuleStatement
 
+    def actions_to(self, name: str) -> list[ConfigScalar]:
+        """Return the actions that send to the bridge or action `name`."""
+        return [action for action in self.actions if isinstance(action, ConfigScalar) and action.text == f"mqtt:{name}"]
+
 
 class RuleReader(TopicReader):
     """Finds the topics that rules send to a bridge and receive from it."""
@@ -97,22 +101,30 @@ class RuleReader(TopicReader):
 
     def check_rules(self) -> None:
         """Report rules that use a bridge from outside the configuration."""
+        sections = (entry_at(self.root, section, "mqtt") for section in ("bridges", "actions", "sources"))
+        declared = [entry.key for section in sections for entry in last_entries(map_of(section))]
         for _, _, names, actions, _ in self.rules:
             used = [Token(word.text, word.at) for word in actions if isinstance(word, ConfigScalar)]
             for word in [*used, *names]:
-                key = word.text.partition(":")[2].lower()
-                declared = any(
-                    entry_at(self.root, section, "mqtt", key) for section in ("bridges", "actions", "sources")
-                )
-                if word.text.startswith(("mqtt:", *_SOURCES)) and not declared and key != "*":
-                    message = phrase("undeclared-action", name=word.text[:80])
-                    self.skip(word.at, message, "add the `cluster.hocon` that declares it")
+                name = word.text.partition(":")[2]
+                if word.text.startswith(("mqtt:", *_SOURCES)) and name != "*" and name not in declared:
+                    self.report_undeclared(word, [other for other in declared if other.lower() == name.lower()])
+
+    def report_undeclared(self, reference: Token, in_other_case: list[str]) -> None:
+        """Report a rule's reference to a bridge that the files lack. `in_other_case` holds the names like it."""
+        if not in_other_case:
+            message = phrase("undeclared-action", name=reference.text[:80])
+            self.skip(reference.at, message, "add the `cluster.hocon` that declares it")
+            return
+        meant = in_other_case[0][:80]
+        message = phrase("bridge-name-in-other-case", name=reference.text[:80], meant=meant)
+        advice = f"write `{meant}`; EMQX converts the names in environment variables to lower case"
+        self.broker.report("MOM808", reference.at, message, advice, label="unknown bridge")
 
     def from_rules(self, name: str, target: ConfigEntry | None) -> Iterator[Filter]:
         """Yield the topics that rules send to a bridge or action."""
         for rule in self.rules:
-            used = (action.text.lower() for action in rule.actions if isinstance(action, ConfigScalar))
-            if f"mqtt:{name}".lower() not in used:
+            if not rule.actions_to(name):
                 continue
             template = self.template(rule, target, _MISSING_IN_BRIDGE)
             for topic in rule.topics:
@@ -127,9 +139,9 @@ class RuleReader(TopicReader):
         if source_topic is None:
             return
         is_first = True
-        sources = {"$bridges/mqtt:*", f"$bridges/mqtt:{name}".lower(), f"$sources/mqtt:{name}".lower()}
+        sources = {"$bridges/mqtt:*", f"$bridges/mqtt:{name}", f"$sources/mqtt:{name}"}
         for rule in self.rules:
-            if not any(topic.text.lower() in sources for topic in rule.topics):
+            if not any(topic.text in sources for topic in rule.topics):
                 continue
             for action in rule.actions:
                 if not isinstance(action, Map) or not _republishes(action):

@@ -18,6 +18,11 @@ def entry_at(block: Map | None, *path: str) -> ConfigEntry | None:
     return entry
 
 
+def named_entry(block: Map | None, name: str) -> ConfigEntry | None:
+    """Return the bridge, connector or action with a name. Upper and lower case differ in such a name."""
+    return next((entry for entry in last_entries(block) if entry.key == name), None)
+
+
 def map_of(entry: ConfigEntry | None) -> Map | None:
     """Return an entry's value if it is a map."""
     return entry.value if entry is not None and isinstance(entry.value, Map) else None

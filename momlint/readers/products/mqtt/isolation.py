@@ -5,6 +5,7 @@ from __future__ import annotations
 from momlint.model.facts.choices import Isolation
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.mqtt.emqx_environment import with_upper_case_names
 from momlint.readers.products.mqtt.server import server_of
 from momlint.source.template_variables import unknown_names
 
@@ -16,7 +17,8 @@ def without_clusters(_broker: BrokerBuilder, _container: Container) -> Isolation
 
 def of_emqx(broker: BrokerBuilder, container: Container) -> Isolation | None:
     """Describe replicas without a discovery strategy."""
-    settings = (value for name, value in container.environment.items() if name.startswith("EMQX_CLUSTER__DISCOVERY"))
+    environment = with_upper_case_names(container).environment
+    settings = (value for name, value in environment.items() if name.startswith("EMQX_CLUSTER__DISCOVERY"))
     if broker.seeds or server_of(broker).seeds or any(unknown_names(setting.value) for setting in settings):
         return None
     return Isolation("set `cluster.discovery_strategy`", _manual_join(container, "emqx ctl cluster join"))

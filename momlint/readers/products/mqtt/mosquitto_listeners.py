@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from momlint.base.hosts import ANY_HOST, is_loopback
+from momlint.base.phrasing import phrase
 from momlint.base.versions import CURRENT
 from momlint.findings.verdict import Condition
 from momlint.model.network.addresses import read_port
@@ -21,14 +22,14 @@ from momlint.model.network.model import Listener
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.mqtt.acl import read_acl, read_user_names
+from momlint.readers.products.mqtt.acl import first_invalid_line, first_refused_rule, read_acl, read_user_names
 from momlint.readers.products.mqtt.connections import SERVES_MQTT, SERVES_WEBSOCKETS
 from momlint.readers.products.mqtt.mosquitto_admission import CERTIFICATE_LOGINS, Admission
 from momlint.readers.products.mqtt.mosquitto_connections import size_limit
 from momlint.readers.products.mqtt.mosquitto_files import NeededFiles
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, flag_of, section_of
 from momlint.readers.products.mqtt.server import ListenerAccess, add_hosts, server_of
-from momlint.readers.products.mqtt.sessions import QUEUEING
+from momlint.readers.products.mqtt.sessions import QUEUEING, per_listener_queue
 from momlint.readers.products.support import support_of
 from momlint.source.files import File
 from momlint.source.template_variables import unknown_names
@@ -131,6 +132,9 @@ class Listeners:
         if others.count(first) < len(others):
             first = ListenerAccess(next((access.at for access in accesses if access.at), None))
         self.server.access[None] = first
+        if _flag(self.general, "per_listener_settings"):
+            switch = self.general["per_listener_settings"].words[0]
+            self.server.offline_queue = per_listener_queue(self.broker, switch, self.version)
         version = self.context.version
         self.server.duplicates = _flag(self.general, "allow_duplicate_messages")
         if self.server.duplicates is None and version.numbers:
@@ -169,6 +173,8 @@ class Listeners:
         if not self.server.has_final_listeners:
             return Listener(port, at, bind=bind, services=services)
         admission = Admission(settings, self.version, self._is_local_mode())
+        if "acl_file" in settings:
+            self._need(*self._acl_needs(settings["acl_file"]))
         if self.files is not None:
             self._need(*self.files.of_listener(admission), *_reach_assumptions(listener, at))
             for line in filter(None, map(settings.get, ("password_file", "acl_file"))):
@@ -188,6 +194,24 @@ class Listeners:
             users=None if has_plugin else admission.users(self._read_final),
             features=admission.features(),
         )
+
+    def _acl_needs(self, line: MosquittoLine) -> Iterator[Prerequisite]:
+        """Yield the need for a valid ACL file, if the file has a fault or momlint cannot evaluate it."""
+        file = self._file(line)
+        if file is None:
+            return
+        fault = first_refused_rule(file, self.version)
+        has_fault_of_keyword = self.files is not None and first_invalid_line(file.data) is not None
+        if fault is not None and not has_fault_of_keyword and self._read_final(line) is not None:
+            yield Prerequisite(
+                self.broker.at(fault.text),
+                f"`{line.value}` is a valid ACL file",
+                is_met=False,
+                fault=phrase("acl-refused", why=fault.why),
+                advice=fault.advice,
+            )
+        elif self.files is not None and (fault is not None or read_acl(file.data) is None):
+            yield self.files.of_acl(line, file.data)
 
     def _need(self, *needs: Prerequisite) -> None:
         """Record prerequisites. Several listeners may have the same one."""
@@ -227,11 +251,7 @@ class Listeners:
         if plugin or by_certificate or has_unknown_scope or self.has_gap:
             return ListenerAccess(line.at)
         file = self._file(line)
-        acl = None if file is None else file.data
-        rules = None if acl is None else read_acl(acl)
-        # A container needs a valid ACL file. A file that momlint has read but cannot evaluate may be invalid.
-        if acl is not None and rules is None and self.files is not None and self.server.has_final_listeners:
-            self._need(self.files.of_acl(line, acl))
+        rules = None if file is None else read_acl(file.data)
         has_scopes = _flag(settings, "per_listener_settings") and len(self._active()) > 1
         passwords = None if rules is None or has_scopes else self._read(settings.get("password_file"))
         user_is_client_id = bool(_flag(settings, "use_username_as_clientid"))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from momlint.model.facts.durability import KEPT, Durability
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import BrokerView, Settings
 from momlint.model.network.locations import At, Token
@@ -74,6 +75,8 @@ class MqttServer(Settings):
     duplicates: bool | None = False
     #: The values of the settings in `momlint.readers.products.mqtt.sessions.QUEUEING`.
     queueing: dict[str, Token] = field(default_factory=dict)
+    #: Whether Mosquitto queues any message for a disconnected client.
+    offline_queue: Durability = KEPT
     #: The nodes of an EMQX cluster with static discovery.
     seeds: list[Address] = field(default_factory=list)
     #: Whether the broker uses the ACL file that comes with EMQX.

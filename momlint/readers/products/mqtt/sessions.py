@@ -133,6 +133,19 @@ def clean_session(broker: BrokerView, key: str, value: Token | None, off: str = 
     return lost_by(broker, value, is_on, phrase("clean-session", key=key), advice)
 
 
+def per_listener_queue(broker: BrokerView, switch: Token, version: Version) -> Durability:
+    """Return whether Mosquitto queues for a disconnected client, if ``per_listener_settings`` is not off.
+
+    Releases 2.0.12 to 2.0.22 forget such a client's listener, and then deny it every message.
+    """
+    if version.numbers and (version.at_least(2, 1) or not version.at_least(2, 0, 12)):
+        return KEPT
+    advice = "upgrade to Mosquitto 2.1, or use the same security settings for all listeners and remove this line"
+    if len(version.numbers) < 3:  # The tag `2.0` may stand for an affected release.
+        return unknown(broker, switch.at, phrase("per-listener-may-not-queue"), advice)
+    return lost_by(broker, switch, not version.at_least(2, 0, 23), phrase("per-listener-does-not-queue"), advice)
+
+
 def session_durability(broker: BrokerView) -> Durability:
     """Return whether a broker keeps the persistent session of an MQTT 3 client, with its messages."""
     if broker.kind not in ("mosquitto", "vernemq"):
@@ -140,11 +153,12 @@ def session_durability(broker: BrokerView) -> Durability:
     settings = server_of(broker).queueing
     expiry, size = settings.get("persistent_client_expiration"), settings.get("max_offline_messages")
     if expiry is None and size is None:
-        return _max_qos(broker)
+        return worst(server_of(broker).offline_queue, _max_qos(broker))
     expires = expiry is not None and expiry.text != "never"
     reason = phrase("session-expires", key="persistent_client_expiration")
     advice = "remove the setting if the broker has room for abandoned sessions, or let this broker push the topics"
     return worst(
+        server_of(broker).offline_queue,
         lost_by(broker, expiry, expires, reason, advice),
         lost_by(broker, size, size is not None and size.text == "0", phrase("no-offline-queue"), "raise the limit"),
         _max_qos(broker),

@@ -2,16 +2,20 @@
 
 A server delivers a message from a route or gateway to its clients and leaf nodes, but to no other server of the mesh.
 Every pair of servers in a mesh therefore has a link in each direction, all in one split-horizon group.
+
+A server without a ``gateway`` block sends nothing to other clusters. It still gets their messages, because a server
+passes a message from a gateway on to its routes.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Choice, ChoiceCause
+from momlint.model.facts.selectors import LinkSelector
 from momlint.model.network.addresses import Address
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Cut, End, Filter, Route
@@ -20,8 +24,11 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.nats.server import core_durability, server_of
 from momlint.readers.products.nats.splits import RouteDial, separable
+from momlint.readers.products.nats.values import block_of
 from momlint.readers.products.refused_links import report_different_names, report_missing
 from momlint.source.gaps import is_unread
+
+_ADD_GATEWAY: Final = "give this server a `gateway` block, like the other servers of its cluster"
 
 
 class _Groups:
@@ -113,6 +120,16 @@ class Meshes:
         for broker, addresses, name in self.beyond:
             self._outside(broker, addresses, name)
         self._mesh()
+        self._report_indirect_receivers()
+
+    def _report_indirect_receivers(self) -> None:
+        """Report a gap for each server whose links from other clusters would survive the failure of its neighbours."""
+        if not self.linker.manifest.declares_failures:
+            return
+        receivers = {handle.route.remote.broker for handle in self.gateways}
+        for broker in self.brokers:
+            if broker.id in receivers and not _may_have_gateway(broker):
+                broker.incomplete(block_at(broker), phrase("gateway-through-neighbour"), _ADD_GATEWAY)
 
     def servers_at(self, broker: BrokerBuilder, address: Address) -> list[BrokerBuilder]:
         """Return the known servers that an address may reach."""
@@ -230,6 +247,8 @@ class Meshes:
                 route = self._mesh_link(broker, f"{id_prefix(key)}to.{name}", at, End(other.id, key))
                 if cause := separable_pairs.get(frozenset((broker.id, other.id))):
                     route = route._replace(choice=Choice(route.id, optional=True, causes=(cause,)))
+                if not is_route and not _may_have_gateway(broker):
+                    route = _without_gateway(broker, route)
                 self._add(broker, route._replace(cuts=(cuts[broker.id], cuts[other.id])), is_route=is_route)
 
     def _separable(self) -> dict[frozenset[str], ChoiceCause]:
@@ -306,6 +325,20 @@ def _rename_help(expected: str, actual: str, servers: Sequence[BrokerBuilder | N
     if any(server and (name := server_of(server).gateway) and name.text == expected for server in servers):
         return f"name that server's gateway `{expected}` like the others in this entry, or remove its URL"
     return f"write `name: {actual}`: the names have to agree"
+
+
+def _without_gateway(broker: BrokerBuilder, route: Route) -> Route:
+    """Return a link to another cluster that carries nothing, and blames the server that lacks a ``gateway`` block."""
+    selector = LinkSelector(phrase("no-gateway-block"), _ADD_GATEWAY, (broker.file_of(route.at), route.at.span))
+    return route._replace(filters=(), selector=selector)
+
+
+def _may_have_gateway(broker: BrokerBuilder) -> bool:
+    """Return whether a server may open gateway connections. It ignores a block with neither a name nor a port."""
+    server = server_of(broker)
+    if "gateway" in server.portless:
+        return block_of(server.settings, "gateway").get("name") is not None
+    return server.settings.partial or server.settings.get("gateway") is not None
 
 
 def _rejects(broker: BrokerBuilder, other: BrokerBuilder) -> bool:

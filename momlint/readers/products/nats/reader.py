@@ -174,11 +174,13 @@ class _Reader:
                 is_loopback(bound_address.host) and bound_address.host not in ANY_HOST for bound_address in bound
             )
             host = bound[0].host if bound else ""
+            # Only the client listener has a port by default.
+            is_bound = is_local or block.get("listen", "port") or (kind == "client" and host not in ANY_HOST)
             self.listeners[kind] = Listener(
                 port,
                 bound[0].at if bound else self.at,
                 loopback=bound[0].at if is_local else None,
-                bind=host if is_local or block.get("listen", "port") else None,
+                bind=host if is_bound else None,
             )
 
     def name(self, block: Map, what: str) -> Token | None:

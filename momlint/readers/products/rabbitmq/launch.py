@@ -18,10 +18,11 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq import RABBITMQ
+from momlint.readers.products.rabbitmq.access.handshakes import frame_features, handshake_assumptions, with_mechanisms
 from momlint.readers.products.rabbitmq.access.listeners import add_listeners
 from momlint.readers.products.rabbitmq.access.logins import default_administrator, mqtt_user_list, user_list
 from momlint.readers.products.rabbitmq.clustering.restarting import report_ordered_restart
-from momlint.readers.products.rabbitmq.model import NodeSettings, RabbitInputs, rabbit
+from momlint.readers.products.rabbitmq.model import AMQP, NodeSettings, RabbitInputs, rabbit
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import read_plugins
 from momlint.readers.products.rabbitmq.nodes.loading import EXPORT, Loading, find_definitions
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
@@ -138,6 +139,12 @@ def _add_hop_facts(broker: BrokerBuilder, config: NodeConfig, loading: Loading, 
     broker.users = user_list(broker, config, loading)
     node.administrator, node.skips_defaults = default_administrator(config, loading), loading.replaces_defaults
     add_listeners(broker, config, mqtt_user_list(broker, config, broker.users))
+    broker.features = {**broker.features, **frame_features(broker, config)}
+    broker.listeners[:] = [
+        with_mechanisms(broker, config, listener) if listener.protocols == AMQP else listener
+        for listener in broker.listeners
+    ]
+    broker.prerequisites += handshake_assumptions(broker, config)
     broker.prerequisites += start_prerequisites(broker, config, loading, node.plugins)
     broker.prerequisites += start_faults(broker, config, node.plugins)
     if config.files:

@@ -80,7 +80,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
         _share_users(cluster)
         for broker in cluster:
             add_link_prerequisites(broker, linker.peers.name_of(broker), cluster)
-            add_connections(broker, linker)
+            add_connections(broker, linker, cluster)
     check_cluster_names(forwarding)
     for broker in wiring.brokers:
         rabbit(broker).routes = ClusterRoutes(forwarding.traffic, broker.id)

@@ -97,6 +97,8 @@ class RabbitTerminus(NamedTuple):
     uris: tuple[Token, ...] = ()
     #: How the shovel declares the queue, if it does.
     replication: QueueReplication | None = None
+    #: The setting that selects the protocol ``local`` for a shovel's end, if one does.
+    local_at: At | None = None
 
     @property
     def addresses(self) -> tuple[Address, ...]:

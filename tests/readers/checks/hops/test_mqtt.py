@@ -186,7 +186,7 @@ def test_vernemq_users_from_variables(password, expected):
     assert standings("edge", "hub")["login"] == expected
 
 
-EMQX_BRIDGE = 'bridges.mqtt.up {{ server = "hub:1883", egress.local.topic = a\n{} }}\n'
+EMQX_BRIDGE = 'bridges.mqtt.up {{ server = "hub:1883", egress {{ local.topic = a, remote.topic = a }}\n{} }}\n'
 NANOMQ_BRIDGE = 'bridges.mqtt.up {{ server = "{}://hub:1883", forwards = ["a"]\nusername = pump8 }}\n'
 VERNEMQ_BRIDGE = "vmq_bridge.tcp.up = hub:1883\nvmq_bridge.tcp.up.topic.1 = a out\n"
 

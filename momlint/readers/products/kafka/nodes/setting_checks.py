@@ -66,6 +66,12 @@ def _small_queue(queue: ServerSetting, request: ServerSetting) -> str | None:
     return None
 
 
+def _unknown_level(setting: ServerSetting) -> str | None:
+    """Check a recording level. The server refuses an empty one too."""
+    is_known = (setting.text or "").strip().upper() in ("INFO", "DEBUG", "TRACE")
+    return None if is_known else phrase("value-stops-broker", name=setting.name)
+
+
 def _bounded(group: str, name: str, since: tuple[int, ...]) -> Iterator[SettingRule]:
     """Yield the rules that a setting of a kind of group lies between its own ``min`` and ``max`` settings."""
     keys = (f"group.{group}.min.{name}", f"group.{group}.{name}", f"group.{group}.max.{name}")
@@ -76,6 +82,7 @@ _CLASS_ADVICE: Final = f"write `{_STANDARD}`, or `{_ACL}` with ZooKeeper"
 _RULES: Final = (
     SettingRule((_AUTHORISER,), _misspelt_class, _CLASS_ADVICE),
     SettingRule((_AUTHORISER,), partial(_removed_class, _SIMPLE), _CLASS_ADVICE, since=(3, 0)),
+    SettingRule(("metrics.recording.level",), _unknown_level, "write `INFO`, `DEBUG` or `TRACE`, or remove it"),
     only("log.roll.ms", _POSITIVE, "write a number of at least 1"),
     only("log.retention.ms", r"(?![-+]?0+$).*", "write a positive number, or -1 for no limit"),
     only("log.roll.jitter.ms", "(?!-0*[1-9]).*", "write a number of at least 0"),

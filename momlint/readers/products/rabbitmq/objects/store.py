@@ -48,6 +48,8 @@ class DefinitionStore:
     def __init__(self, document: JsonInput) -> None:
         self.document = document
         self.imports: list[tuple[JsonObject, str]] = []
+        #: Those of the imported documents that the node loads itself, before any call.
+        self.boot_imports: list[JsonObject] = []
         self.has_calls = False
         #: The `ApiRequest.user` who creates each virtual host. It is empty for an import.
         self.creators: dict[str, str | None] = {}

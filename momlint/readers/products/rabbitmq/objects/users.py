@@ -37,6 +37,9 @@ class RabbitUsers:
     #: See `DefinitionStore.creators`. The HTTP API gives the creator of a virtual host all rights in it.
     creators: dict[str, str | None] = field(default_factory=dict)
     has_permissions: bool = False
+    #: The virtual hosts that the imports at boot declare, and the one that each of their permissions names.
+    imported_vhosts: set[str] = field(default_factory=set)
+    imported_permissions: list[Token] = field(default_factory=list)
     #: The password of each user that the input creates. It is None if it is unknown, or depends on the order of calls.
     passwords: dict[str, Password | None] = field(default_factory=dict)
     #: The services that remain to each user with a limit of 0 connections or channels.
@@ -81,6 +84,11 @@ def read_users(store: DefinitionStore) -> RabbitUsers:
     users.names = {user for _, user in users.patterns}
     for root, _ in store.imports:
         users.names.update(root.names_in("users"))
+    for root in store.boot_imports:
+        users.imported_vhosts.update(root.names_in("vhosts"))
+        for entry in (*root.unchecked_children("permissions"), *root.unchecked_children("topic_permissions")):
+            if (vhost_name := entry.unchecked("vhost")) is not None:
+                users.imported_permissions.append(vhost_name)
     _read_passwords(store, users)
     return users
 

@@ -11,14 +11,16 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 from urllib.parse import unquote
 
+from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Condition
 from momlint.model.network.addresses import Address
-from momlint.model.network.hop_facts import Connection, FeatureNeed, Mismatch, RefusalWording
+from momlint.model.network.hop_facts import Connection, FeatureNeed, Mismatch, Prerequisite, RefusalWording
 from momlint.model.network.locations import At, Token
 from momlint.model.network.users import ANONYMOUS, UNKNOWN_CREDENTIALS, Credentials
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
+from momlint.readers.products.rabbitmq.access.handshakes import frame_needs
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
 from momlint.readers.products.rabbitmq.nodes.node_config import is_written
 from momlint.readers.products.rabbitmq.objects.passwords import is_deployed
@@ -46,26 +48,63 @@ _WORDING: Final = {
 }
 
 
-def add_connections(broker: BrokerBuilder, linker: Linker) -> None:
-    """Add a connection for each remote URI of a broker, and for each local URI that has a user."""
+def add_connections(broker: BrokerBuilder, linker: Linker, cluster: Sequence[BrokerBuilder]) -> None:
+    """Add a connection for each remote URI of a broker, and for each local URI that has a user.
+
+    `cluster` lists all the nodes of the broker's cluster.
+    """
     server = rabbit(broker)
     ends = [end for shovel in server.shovels for end in (shovel.source, shovel.target)]
     amqp10 = {uri for end in ends if end.protocol == "amqp10" for uri in end.uris}
     needs = dict(_upstream_needs(broker, linker))
+    undialled = {uri for end in ends if end.local_at is not None for uri in end.uris}
     for uri, address in server.remote_uris.items():
+        if uri in undialled:
+            continue
         service = "amqp10" if uri in amqp10 else "amqp091"
         connection = _remote(broker, uri, address, service)
-        broker.connections.append(connection._replace(needs=needs.get(address, ())))
+        broker.connections.append(connection._replace(needs=(*connection.needs, *needs.get(address, ()))))
     for federation in server.federations:
         if federation.address is not None and not federation.address.host:
             broker.connections += _direct(broker, federation.upstream.uris, federation.route.at)
     for shovel in server.shovels:
         for end in filter(_is_direct, (shovel.source, shovel.target)):
             broker.connections += _direct(broker, end.uris, shovel.route.at)
+        for end in (shovel.source, shovel.target):
+            if end.local_at is not None:
+                _add_local_end(broker, end, end.local_at, shovel.route.at, linker, cluster)
 
 
 def _is_direct(end: RabbitTerminus) -> bool:
-    return end.address is None and end.protocol == "amqp091"
+    return end.address is None and end.protocol == "amqp091" and end.local_at is None
+
+
+def _add_local_end(
+    broker: BrokerBuilder, end: RabbitTerminus, at: At, link: At, linker: Linker, cluster: Sequence[BrokerBuilder]
+) -> None:
+    """State the needs of a shovel's end whose protocol, at `at`, is ``local``.
+
+    The end ignores the host in its URI, and logs in to its own node. Without a user, it logs in as `guest`.
+    """
+    target = None if end.address is None else linker.broker_at(broker, end.address)
+    if end.address is None or target in cluster or (target is None and is_loopback(end.address.host)):
+        credentials = _credentials(broker, end.uris[0]) or Credentials(_GUEST, _GUEST)
+        login = Connection(end.uris[0].at, None, "amqp091", logins=(credentials,), links=(link,), wording=_WORDING)
+        broker.connections.append(login)
+        return
+    broker.prerequisites.append(
+        Prerequisite(
+            at,
+            "the URI of a `local` end leads to the shovel's own cluster",
+            is_met=None if end.address.unknown else False,
+            fault=phrase("local-shovel-ignores-host", host=end.address.host),
+            advice="write `amqp091` to reach another broker",
+            links=(link,),
+            condition=Condition.CONNECT,
+            doubt="" if target else "that host is a node of this cluster",
+            is_contradiction=True,
+        )
+    )
 
 
 def _remote(broker: BrokerBuilder, uri: Token, address: Address, service: str) -> Connection:
@@ -84,9 +123,15 @@ def _remote(broker: BrokerBuilder, uri: Token, address: Address, service: str) -
     elif credentials is None:
         credentials = ANONYMOUS if service == "amqp10" else Credentials(_GUEST, _GUEST)
     uses_tls = scheme.lower() == "amqps" if is_scheme_known else None
-    return Connection(
+    connection = Connection(
         address.at, address, service, uses_tls, has_certificate=has_certificate, logins=(credentials,), wording=_WORDING
     )
+    if service == "amqp091":
+        connection = connection._replace(needs=frame_needs(query.get("frame_max", "")))
+    if credentials.user:
+        others = ("AMQPLAIN",) if service == "amqp091" else ()
+        connection = connection._replace(mechanism="PLAIN", other_mechanisms=others)
+    return connection
 
 
 def _direct(broker: BrokerBuilder, uris: Sequence[Token], link: At) -> Iterator[Connection]:

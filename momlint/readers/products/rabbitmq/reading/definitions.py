@@ -81,6 +81,7 @@ def replay(broker: BrokerBuilder, inputs: RabbitInputs) -> DefinitionStore:
             if inputs.vhost is not None:
                 broker.problems += wide_encoding_problems(file, dict(broker.texts)[file.name])
             store.load(root)
+            store.boot_imports.append(root)
     for kept in inputs.kept:
         store.keep(kept)
     for request in inputs.requests:

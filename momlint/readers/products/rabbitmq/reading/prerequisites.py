@@ -9,7 +9,6 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterator, Sequence
-from itertools import islice
 from typing import Final
 
 from momlint.base.phrasing import phrase
@@ -236,7 +235,7 @@ def _is_enabled(broker: BrokerBuilder, pattern: str, cluster: Sequence[BrokerBui
 
 
 def _failed_import(broker: BrokerBuilder, config: NodeConfig, loading: Loading) -> Iterator[Prerequisite]:
-    """Yield a fault if a new node cannot import its definitions.
+    """Yield a fault if a new node cannot import its definitions, or an assumption if it may not be able to.
 
     The fault is located at the setting that loads them, because an excerpt of the entry could show a login.
     """
@@ -244,18 +243,42 @@ def _failed_import(broker: BrokerBuilder, config: NodeConfig, loading: Loading) 
     node = server.node
     is_alone = node is not None and not (node.members or node.has_unknown_member or node.discovery)
     is_known = config.is_exhaustive and config.has_plain_entrypoint and config.distribution == "official"
-    # The fault is certain only on a single node of the official image that creates no default user or virtual host.
-    if loading.setting is None or not (loading.replaces_defaults and is_alone and is_known):
-        return
-    if config.container.requests or server.definitions.partial or server.inputs.has_other_rights:
+    if not loading.files or loading.is_loaded is False or server.definitions.partial:
         return
     if any(problem.code == "MOM813" for problem in broker.problems):
         return  # That finding already explains why the import fails.
-    for at, description, advice in islice(_import_faults(server.definitions), 1):
-        fault = phrase("import-fails", file=posixpath.basename(broker.file_of(at)), line=at.line + 1, what=description)
-        yield Prerequisite(
-            broker.at(loading.setting), "the node can import its definitions", is_met=False, fault=fault, advice=advice
-        )
+    setting = broker.at(loading.setting or config.container.service)
+    # An import precedes the calls of any script, and another back end for logins does not change it.
+    faults = [*_permissions_without_vhost(server.definitions, config, loading)]
+    # The other faults are certain only if the node creates no default user or virtual host.
+    has_later_changes = config.container.requests or server.inputs.has_other_rights
+    if loading.replaces_defaults and is_alone and is_known and not has_later_changes:
+        faults = [*_import_faults(server.definitions), *faults]
+    for at, description, advice in faults[:1]:
+        file, line = posixpath.basename(broker.file_of(at)), at.line + 1
+        if is_alone and is_known and loading.setting is not None:
+            fault = phrase("import-fails", file=file, line=line, what=description)
+            yield Prerequisite(setting, "the node can import its definitions", is_met=False, fault=fault, advice=advice)
+        else:
+            subject = f"the node imports its definitions, although the entry on line {line} of `{file}` {description}"
+            yield Prerequisite(setting, subject, None)
+
+
+def _permissions_without_vhost(
+    definitions: RabbitDefinitions, config: NodeConfig, loading: Loading
+) -> Iterator[tuple[At, str, str]]:
+    """Yield the location, the description and the advice of each imported permission in an undeclared virtual host."""
+    users = definitions.users
+    existing = set(users.imported_vhosts)
+    if not loading.replaces_defaults:
+        default = config.startup.variable("RABBITMQ_DEFAULT_VHOST", "RABBITMQ_VHOST")
+        existing |= {"/", config.value("default_vhost"), default.value if default else ""}
+    if unknown_names(" ".join(existing)):
+        return
+    for vhost in users.imported_permissions:
+        if vhost.text not in existing and not unknown_names(vhost.text):
+            advice = "add the virtual host to `vhosts`, or remove the permission"
+            yield vhost.at, phrase("entry-without-vhost", vhost=vhost.text[:80]), advice
 
 
 def _import_faults(definitions: RabbitDefinitions) -> Iterator[tuple[At, str, str]]:

@@ -66,6 +66,8 @@ def _completed(shovel: Shovel, side: str, end: RabbitTerminus, has_dead_letters:
     value = shovel.value
     uris = tuple(value.uris(f"{side}-uri"))
     end = end._replace(user=user_of(uris), uris=uris)
+    if (protocol := value.text(f"{side}-protocol")) and protocol.text == "local":
+        end = end._replace(local_at=protocol.at)
     if shovel.declares:
         declared = shovel.declares[side].queues.get(end.name.text)
         return end._replace(declares=shovel.declares[side], replication=declared and declared.replication)
