@@ -195,6 +195,12 @@ def test_a_two_way_link_needs_a_filter_that_one_direction_uses(entry):
     assert [finding.data["filter"] for finding in report.findings if finding.code == "MOM805"] == ["yard/#"]
 
 
+def test_a_loss_is_reported_if_its_repair_needs_two_changes_of_one_link():
+    links = {"between": ["shop", "hub"]}, {"between": ["lab", "hub"]}
+    topics = {"b/#": {"publishers": ["hub"], "subscribers": ["shop"], "arrives_as": "p/#"}}
+    assert result(*links, brokers={"lab": {"prefix": "p/"}, "shop": {}, "hub": {}}, topics=topics) == UNDELIVERED
+
+
 def test_trace_adds_the_prefix_of_the_publishers_broker(run, folder):
     stripping = link("rabbit", "hub", {"filter": "amq/topic/line/#", "strip": "amq/topic/"})
     topics = {"line/speed": {"publishers": ["rabbit"], "subscribers": ["hub"]}}

@@ -195,8 +195,9 @@ def _all_changes(cause: _Cause) -> tuple[DeliveryChange, ...]:
 
     The changes for the first message come first.
     """
-    first = cause.missing[0].changes or ()
-    by_place = {change.place: change for change in first}
+    by_place: dict[Place, DeliveryChange] = {}
+    for change in cause.missing[0].changes or ():
+        by_place.setdefault(change.place, change)
     for other in cause.missing[1:]:
         for change in (other.changes or ())[1:]:
             if len(by_place) <= _MAX_RELATED:
