@@ -55,6 +55,20 @@ def random_topology(rng, **switches):
     return topology
 
 
+def exposed_topology(rng):
+    """Return a topology with random unprotected brokers. One edit of a sound topology seldom cuts only their routes."""
+    topology = sound_topology(rng, tolerate=False, recovery=False, tables=False, keep=False, colours=False)
+    tolerate_more(rng, topology)
+    brokers = list(topology["brokers"])
+    listed = [name for name in brokers if rng.random() < (0.9 if name.startswith("s") else 0.3)]
+    topology["failures"]["unprotected"] = listed or brokers[:1]
+    if rng.random() < 0.5:
+        topology["failures"]["takeover"] = {
+            home: rng.sample([name for name in brokers if name != home], 2) for home in brokers
+        }
+    return edited(rng, topology)
+
+
 def sound_topology(rng, **switches):
     """Return a topology that the reference finds sound. A switch such as ``one_uplink=False`` fixes a feature."""
     features = {name for name, chance in FEATURES.items() if rng.random() < chance}

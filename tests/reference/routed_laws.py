@@ -8,8 +8,8 @@ from copy import deepcopy
 from random import Random
 
 from tests.reference.routed import ROLES, RoutedNetwork
-from tests.reference.routed_generator import add_random_colour, random_topology, tolerate_more, with_other_names
-from tests.reference.routed_series import checked, results_of, run_series
+from tests.reference.routed_generator import add_random_colour, tolerate_more, with_other_names
+from tests.reference.routed_series import checked, results_of, run_series, topology_of
 
 
 def _publish_more(rng, topology):
@@ -121,8 +121,7 @@ LAWS = more_never_helps, irrelevance, size, no_silent_doubt
 
 def broken_laws(seed):
     """Return the status of one random topology, and how it breaks the laws."""
-    rng = Random(seed)
-    topology = random_topology(rng)
+    rng, topology = Random(f"laws {seed}"), topology_of(seed)
     report = checked(topology)
     return str(report.verdict.status), [broken for law in LAWS for broken in law(rng, topology, report)]
 

@@ -14,7 +14,7 @@ import yaml
 
 import momlint
 from tests.reference.routed import REFUTING, RoutedNetwork, Scenario
-from tests.reference.routed_generator import random_topology
+from tests.reference.routed_generator import exposed_topology, random_topology
 from tests.support.reductions import forced_reductions
 
 #: These rules doubt a file for how it is written, and say nothing about its messages.
@@ -88,7 +88,8 @@ def _wrong_results(network, faults, report):
     codes = {finding.code for finding in report.findings}
     for topic, result in results_of(report).items():
         expected = expected_result(faults[topic])
-        if expected == "holds" and "no-colour" in network.file_faults():
+        has_routes = any(route.topic == topic for route in network.routes())
+        if expected == "holds" and has_routes and "no-colour" in network.file_faults():
             expected = "doubted"
         if "MOM901" in codes and (result == "undecided" or (result == "fails" and faults[topic])):
             continue  # `_wrong_rules` says whether MOM901 is right. The check may have followed the best uplinks.
@@ -160,9 +161,14 @@ def _needed_items(topology, faults, report):
                 yield f"MOM205 calls {broker} empty"
 
 
+def topology_of(seed):
+    """Return the topology of a seed."""
+    return exposed_topology(Random(seed)) if seed % 10 == 1 else random_topology(Random(seed))
+
+
 def compare(seed):
     """Check one random topology. Return its status, and what the report gets wrong."""
-    topology = random_topology(Random(seed))
+    topology = topology_of(seed)
     report = checked(topology, _ENGINES[seed % len(_ENGINES)], is_reduced=seed % 4 == 0)
     kind = "sound" if RoutedNetwork(topology).is_sound() else "faulty"
     return f"{kind}, {report.verdict.status}", differences(topology, report)
@@ -176,7 +182,7 @@ def run_series(compare_seed, description):
     parser.add_argument("--show", type=int, metavar="SEED", help="print the file of one seed")
     arguments = parser.parse_args()
     if arguments.show is not None:
-        sys.stdout.write(text_of(random_topology(Random(arguments.show))))
+        sys.stdout.write(text_of(topology_of(arguments.show)))
         return 0
     labels, failed = Counter(), 0
     for seed in range(arguments.first, arguments.first + arguments.count):
