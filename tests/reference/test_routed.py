@@ -48,6 +48,16 @@ def test_a_colour_for_normal_operation_does_not_make_fixed_routes_need_further_c
     assert checked(topology).verdict.status == "proved"
 
 
+def test_a_colour_for_normal_operation_does_not_hide_an_idle_takeover():
+    topology = {
+        "momlint": 1,
+        "brokers": {"oslo": {}, "bern": {}},
+        "links": [{"between": ["oslo", "bern"]}],
+        "failures": {"takeover": {"oslo": "bern"}, "colours": {"green": []}},
+    }
+    assert "MOM205" in {finding.code for finding in checked(topology).findings}
+
+
 def long_form(text):
     """Expand the few short forms that the examples of the rules use."""
     topology = yaml.safe_load(text)

@@ -156,7 +156,7 @@ def _empty_takeover(topology: Topology) -> Iterator[Draft]:
         for number, group in enumerate(topology.groups):
             if case.covers_groups([number]):
                 failing.update(group.brokers)
-    if topology.colours_declared and not failing:
+    if any(colour.has_failures for colour in topology.colours) and not failing:
         return  # The scenarios may come from `plan`, for links alone.
     if failing.isdisjoint(topology.takeover_places) and not any(colour.incomplete for colour in topology.colours):
         help_ = "let one of its brokers fail in `tolerate` or in a scenario, or remove `takeover`"
