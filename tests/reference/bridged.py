@@ -144,7 +144,7 @@ class Reference:
                 requirements += [Requirement(publisher, subscriber, topic, keeps_name) for topic in topics]
                 continue
             # A delivery that `never` forbids is not shared.
-            topics = [topic for topic in topics if (publisher, topic, subscriber.home) not in self.prohibitions]
+            topics = [topic for topic in topics if not self.is_forbidden(publisher, topic, subscriber.home)]
             is_renamed = "arrives_as" in self.entry_of(subscriber)
             if self._is_subscription(subscriber) or (publisher.key is None and not is_renamed):
                 requirements += self._subscribed(publisher, subscriber, topics)
@@ -168,16 +168,21 @@ class Reference:
 
     def _subscribed(self, publisher, subscriber, topics):
         """Yield what a subscription requires of a publisher."""
-        is_covered = all(map(subscriber.filter.matches, self.messages[publisher]))
+        common = {topic for topic in self.messages[publisher] if self._has_in_common(publisher, subscriber, topic)}
+        is_covered = len(common) == len(self.messages[publisher])
         arrivals = {topic: self.normal.arrivals(publisher, subscriber, topic) for topic in topics}
         paths = {tuple(step.renaming for step in copy.path) for copies in arrivals.values() for copy in copies}
         for topic in topics:
             if is_covered or arrivals[topic]:
                 yield Requirement(publisher, subscriber, topic)
-            elif subscriber.filter.matches(topic) or any(
-                self._would_match(publisher, subscriber, topic, path) for path in paths
-            ):
+            elif topic in common or any(self._would_match(publisher, subscriber, topic, path) for path in paths):
                 yield Requirement(publisher, subscriber, topic, loss="partial-loss")
+
+    def _has_in_common(self, publisher, subscriber, topic):
+        """Match a topic as the clients write it. An item with its own `syntax` is written as its broker stores it."""
+        if publisher.has_prefix and subscriber.has_prefix:
+            return subscriber.filter.matches(topic)
+        return self.normal.filter_of(subscriber).matches(self.normal.stored(publisher, "publishers", topic))
 
     def _would_match(self, publisher, subscriber, topic, renamings):
         """Return whether a subscription would match a topic that had its prefix replaced like another topic."""
@@ -202,6 +207,11 @@ class Reference:
                 if publisher.key == key or not self._is_asked_for(key, publisher, topic, broker):
                     prohibitions[publisher, topic, broker].append(key)
         return dict(prohibitions)
+
+    def is_forbidden(self, publisher, topic, broker):
+        """Return whether a message must never reach a broker. Its publisher's broker may be declared several times."""
+        alike = (other for other in self.publishers if other.home == publisher.home)
+        return any((other, topic, broker) in self.prohibitions for other in alike)
 
     def _is_asked_for(self, key, publisher, topic, broker):
         """Return whether a delivery that the entry `key` forbids is required elsewhere.
@@ -362,7 +372,7 @@ class Scenario:
                 publishers = [publisher for publisher in publishers if publisher.home != subscriber.home]
             messages = [(publisher, topic) for publisher in publishers for topic in reference.messages[publisher]]
             # One message must arrive under every pick and order. A forbidden one does not count.
-            messages = [message for message in messages if (*message, subscriber.home) not in reference.prohibitions]
+            messages = [message for message in messages if not reference.is_forbidden(*message, subscriber.home)]
             if not any(self._delivers(Requirement(publisher, subscriber, topic)) for publisher, topic in messages):
                 yield Fault("loss", subscriber.key, broker=subscriber.home)
 

@@ -264,6 +264,9 @@ class Network:
         passed = (*passed, arc.sender)
         if hops_left == 0 or arc.receiver in passed:
             return False
+        # The subscriptions of an external broker are unknown, so it may ask for any topic.
+        if self.brokers[arc.receiver].get("external"):
+            return True
         if any(broker == arc.receiver and pattern.matches(topic) for broker, pattern in self.subscriptions):
             return True
         for onward in self.leaving[arc.receiver]:
