@@ -163,8 +163,13 @@ class Reference:
     def _is_subscription(self, subscriber):
         if subscriber.key is None:
             return True
-        has_other_sources = self.renamings or self.document.get("publications")
-        return bool(has_other_sources) and not self.entry_of(subscriber).get("publishers")
+        if self.entry_of(subscriber).get("publishers"):
+            return False
+        if self.renamings or self.document.get("publications"):
+            return True
+        # An entry without publishers is also a subscription if no entry shares its publishers with it.
+        sharing = [publisher for publisher in self.publishers if "arrives_as" not in self.entry_of(publisher)]
+        return not any(subscriber.filter.matches(topic) for publisher in sharing for topic in self.messages[publisher])
 
     def _subscribed(self, publisher, subscriber, topics):
         """Yield what a subscription requires of a publisher."""

@@ -62,6 +62,8 @@ class Filter(NamedTuple):
         for level in self.text.split(separator_of(self.syntax, self.routing_syntax)):
             if level == many:
                 endings = [(), (None,)]
+            elif self.syntax == "kafka" and level == "?":
+                endings = [("z",), (None,)]
             elif self.syntax == "kafka":
                 level = level.replace("?", "z")  # noqa: PLW2901
                 endings = [(level.replace(many, ""),), (level.replace(many, "z"),)]
