@@ -95,6 +95,8 @@ def _wrong_results(network, faults, report):
             continue  # `_wrong_rules` says whether MOM901 is right. The check may have followed the best uplinks.
         if "MOM503" in codes and "cut" in faults[topic]:
             continue  # MOM503 replaces MOM506 if the colour cuts every route. It doubts all requirements.
+        if "MOM402" in codes and result == "doubted" and faults[topic] & REFUTING == {"cut"}:
+            continue  # MOM402 leaves every requirement unchecked. Only some cuts refute it beforehand.
         if result != expected:
             yield f"{topic}: {result}, but the reference finds {sorted(faults[topic])}"
 
