@@ -48,7 +48,9 @@ def with_concerns(
     if not requirements:
         return [*findings]
     by_topic = {requirement.topic: requirement for requirement in requirements}
-    concerned = [_with_named(finding, by_topic) for finding in findings]
+    subscriptions = loaded.topology.subscriptions if loaded.topology and loaded.topology.links else None
+    has_subscriptions = any(not interest.local for interest in subscriptions or ())
+    concerned = [_with_named(finding, by_topic, has_subscriptions=has_subscriptions) for finding in findings]
     concerned = _with_refusals(concerned)
     about_links = [index for index, finding in enumerate(concerned) if finding.meaning.link is not None]
     if not about_links or not any(entry.routes for entry in requirements):
@@ -78,10 +80,11 @@ def _ids(requirements: Sequence[CheckedRequirement]) -> frozenset[RequirementId]
     return frozenset(requirement.id for requirement in requirements)
 
 
-def _with_named(finding: Finding, by_topic: Mapping[str, CheckedRequirement]) -> Finding:
+def _with_named(finding: Finding, by_topic: Mapping[str, CheckedRequirement], *, has_subscriptions: bool) -> Finding:
     """Return a finding with the requirements that it names.
 
-    A finding that puts requirements in doubt without naming any stays unchanged, and so concerns them all.
+    A finding that puts requirements in doubt without naming any stays unchanged, and so concerns them all. The
+    exception is one that counts only routes to the listed ``subscriptions``.
     """
     meaning = finding.meaning
     if REQUIRED.isdisjoint(meaning.refutes | meaning.doubts):
@@ -95,7 +98,9 @@ def _with_named(finding: Finding, by_topic: Mapping[str, CheckedRequirement]) ->
         if key:
             named += (requirement for requirement in by_topic.values() if requirement.stated_filter == key)
         return replace(finding, concerns=_ids(named))
-    return replace(finding, concerns=_ids(affected)) if affected else finding
+    impact = finding.affected or Affected()
+    is_about_subscriptions = has_subscriptions and impact.pairs > 0 and not impact.topics
+    return replace(finding, concerns=_ids(affected)) if affected or is_about_subscriptions else finding
 
 
 def _with_refusals(findings: list[Finding]) -> list[Finding]:

@@ -292,8 +292,7 @@ class _BridgedAnalysis:
         """Return the findings about the subscriptions that receive nothing, or a part, and the unheard publications."""
         from momlint.analysers.bridged.deliveries.list_findings import list_findings
 
-        drafts, idle_keys = list_findings(outcomes, self.verdict, self._delivery_drafts)
-        self.ledger.violate("MOM803", idle_keys)
+        drafts = list_findings(outcomes, self.verdict, self._delivery_drafts, self.ledger)
         self._delivery_drafts = [*self._delivery_drafts, *drafts]
         return drafts
 

@@ -201,6 +201,19 @@ def test_a_loss_is_reported_if_its_repair_needs_two_changes_of_one_link():
     assert result(*links, brokers={"lab": {"prefix": "p/"}, "shop": {}, "hub": {}}, topics=topics) == UNDELIVERED
 
 
+def test_a_cut_of_a_listed_subscription_fails_no_entry():
+    topics = {"a/#": {"publishers": ["a"], "subscribers": ["b"]}}
+    text = text_of(link("a", "b"), link("a", "c"), topics=topics, subscriptions=at(c="a/+"), colours={"red": ["a->c"]})
+    verdict = momlint.check_text(text).verdict
+    assert (verdict.status, [entry.state for entry in verdict.requirements]) == ("failed", ["holds"])
+
+
+def test_an_entry_does_not_hold_if_an_error_stands_for_its_warning():
+    topics = {"t/#": {"publishers": ["b"], "subscribers": ["c"]}, "t/x": {"publishers": ["b"], "subscribers": ["d"]}}
+    text = text_of(link("b", "c"), link("c", "d"), link("c", "a"), topics=topics, publications=at(a="t/#"))
+    assert "holds" not in [entry.state for entry in momlint.check_text(text).verdict.requirements]
+
+
 def test_trace_adds_the_prefix_of_the_publishers_broker(run, folder):
     stripping = link("rabbit", "hub", {"filter": "amq/topic/line/#", "strip": "amq/topic/"})
     topics = {"line/speed": {"publishers": ["rabbit"], "subscribers": ["hub"]}}

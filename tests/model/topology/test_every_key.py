@@ -363,7 +363,9 @@ def test_a_key_takes_effect_or_is_reported(key: str, tmp_path: Any, monkeypatch:
     monkeypatch.chdir(tmp_path)
     write(FILES)
     outcomes = {kind: outcome(kind, key) for kind in KINDS}
-    assert "ignored" not in outcomes.values(), outcomes
+    ignoring = {kind for kind, result in outcomes.items() if result == "ignored"}
+    # With `deployment`, the broker files replace the recorded findings.
+    assert ignoring <= ({"deployment", "routers"} if "findings:" in CASES[key] else set()), outcomes
     # A case that is always rejected would test nothing, unless the key has no valid use on these brokers.
     has_no_use = key in ("momlint", "publications.local", "topics.message") or key.startswith("failures.domains")
     has_no_use |= key == "routing.metric"  # The chain's links state no latency.

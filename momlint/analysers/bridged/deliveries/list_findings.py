@@ -11,19 +11,20 @@ from momlint.analysers.bridged.deliveries.picked_results import missing_in_some_
 from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
 from momlint.analysers.bridged.deliveries.unheard import unreceived_publications
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 
 def list_findings(
-    outcomes: Outcomes, normal: DeliveryVerdict | None, reported: Sequence[Draft]
-) -> tuple[list[Draft], set[str]]:
-    """Return the findings, and the keys of the entries with an idle subscriber. Raises `TooLarge` or `ReplayError`.
+    outcomes: Outcomes, normal: DeliveryVerdict | None, reported: Sequence[Draft], ledger: Ledger
+) -> list[Draft]:
+    """Return the findings, and record the entries that they concern. Raises `TooLarge` or `ReplayError`.
 
     `normal` is the verdict on the requirements, or None if they are undecided. `reported` holds its findings.
     """
     if normal is None and not outcomes.relay.publishes_anything:
-        return [], set()
+        return []
     idle = missing_in_some_way(outcomes)
     drafts, lost = [*reach.report(outcomes, idle)], [] if normal is None else [*normal.lost]
     if expected := outcomes.listed.expected:
@@ -35,8 +36,12 @@ def list_findings(
         # A topic that arrives under some choices is required, so it has an error already.
         parts = [loss for loss in verdict.lost if loss.diversion is None and loss.subscriber[:2] not in idle_ends]
         drafts += _warnings(verdict, parts, reported)
+        # An entry does not hold, even if another finding stands for its warning.
+        entries = {loss.requirement.entry for loss in parts}
+        ledger.leave_unchecked("a part of a publication does not arrive", filter(None, entries))
     drafts += unreceived_publications(outcomes, lost)
-    return drafts, {message.need.entry for message in idle if message.need.entry is not None}
+    ledger.violate("MOM803", filter(None, (message.need.entry for message in idle)))
+    return drafts
 
 
 def _warnings(verdict: DeliveryVerdict, lost: list[Lost], reported: Sequence[Draft]) -> list[Draft]:
