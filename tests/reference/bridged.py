@@ -248,15 +248,15 @@ class Reference:
         brokers = self.document["brokers"]
         connections = sorted({connection_of(link) for link in self.document["links"]})
         sites = sorted({broker["site"] for broker in brokers.values() if "site" in broker})
-        own_brokers = [name for name in brokers if not brokers[name].get("external")]
+        # `tolerate` covers an external broker like any other.
         failures = {}
         for case in as_list(self.failures.get("tolerate", [])):
-            among = [name for name in own_brokers if name in as_list(case.get("among", own_brokers))]
+            among = [name for name in brokers if name in as_list(case.get("among", [*brokers]))]
             units = {
                 "links": [{connection} for connection in connections],
                 "brokers": [{name} for name in among],
                 "groups": [self._stopped([group]) for group in self.document.get("groups", {})],
-                "sites": [{name for name in own_brokers if brokers[name].get("site") == site} for site in sites],
+                "sites": [{name for name in brokers if brokers[name].get("site") == site} for site in sites],
             }
             for picked in product(*(_subsets(units[kind], case.get(kind, 0)) for kind in units)):
                 failures[frozenset().union(*(unit for units_of_kind in picked for unit in units_of_kind))] = None
@@ -344,9 +344,10 @@ class Scenario:
         for (publisher, topic, broker), keys in self.reference.prohibitions.items():
             if any(copy.header.broker == broker for run in self.runs(publisher, topic) for copy in run.copies):
                 yield from (self._fault("leak", key, publisher, topic, broker) for key in keys)
-        for role in ROLES:
-            for client in getattr(self.reference, role):
-                if self._targets(client.home, role) and not client.is_local and not self.server(client, role):
+        # Each list of targets must outlast a broker with any client, even with only a `local` subscription.
+        for client in self.reference.publishers + self.reference.subscribers:
+            for role in ROLES:
+                if self._targets(client.home, role) and not self._servers[client.home, role]:
                     yield self._fault("stranded", None, client, "", client.home)
 
     def _loops_and_duplicates(self, publisher, topic):
