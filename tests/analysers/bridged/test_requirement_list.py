@@ -214,6 +214,12 @@ def test_an_entry_does_not_hold_if_an_error_stands_for_its_warning():
     assert "holds" not in [entry.state for entry in momlint.check_text(text).verdict.requirements]
 
 
+def test_a_link_has_no_demand_once_the_only_subscriber_has_failed():
+    links = link("hub", "partner", demand_hops=3), link("hub", "shop")
+    topics = {"prices": {"publishers": ["hub"], "subscribers": ["shop"], "never": ["partner"]}}
+    assert result(*links, topics=topics, failures={"tolerate": {"brokers": 1}}) == PROVED
+
+
 def test_trace_adds_the_prefix_of_the_publishers_broker(run, folder):
     stripping = link("rabbit", "hub", {"filter": "amq/topic/line/#", "strip": "amq/topic/"})
     topics = {"line/speed": {"publishers": ["rabbit"], "subscribers": ["hub"]}}

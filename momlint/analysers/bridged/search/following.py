@@ -51,7 +51,9 @@ def with_demand(relay: Relay, requirements: Sequence[Requirement]) -> Relay:
         return relay
     others = (need for need in relay.wanted if not need.required)
     needs = (need for requirement in requirements for need in requirement.needs(relay))
-    return replace(relay, wanted=tuple({(need[:2], need.place): need for need in (*others, *needs)}.values()))
+    wanted = tuple({(need[:2], need.place): need for need in (*others, *needs)}.values())
+    # If a failure has stopped every subscriber, nothing has demand. No subscriptions at all would mean unknown ones.
+    return relay if relay.has_failure and not wanted else replace(relay, wanted=wanted)
 
 
 class Follower:
