@@ -64,13 +64,32 @@ class FilterUsage:
         coverage = self._outcomes.coverage
         if unused and coverage is not None and arc in coverage.scope.shortened:
             # The search did not follow the topics that end at the receiver.
-            tail, entries = self._relay.arcs[arc].tail, self._relay.arcs[arc].entries
             return [
-                position
-                for position in unused
-                if position in self.shadows(arc) or not self.matches_any(tail, entries[position].pattern)
+                position for position in unused if position in self.shadows(arc) or not self._may_take(arc, position)
             ]
         return unused
+
+    def _may_take(self, arc: int, position: int) -> bool:
+        """Return whether a filter may be the first to match a topic of a shared class."""
+        tail, entries = self._relay.arcs[arc].tail, self._relay.arcs[arc].entries
+        pattern = entries[position].pattern
+        if not self.matches_any(tail, pattern):
+            return False
+        if pattern is None or any(topic != Rewritten() for _, topic in self._arrivals[tail]):
+            return True
+        # Every topic has its published name here, and a class may hold more topics than are published.
+        before = (entry.pattern for entry in entries[:position] if entry.pattern is not None)
+        earlier = tuple(whole(other) for other in before if overlap(prefix_of(other), prefix_of(pattern)))
+        published, index = self._published
+        for number in index.along(prefix_of(pattern)):
+            if self._sets.example(Constrained((whole(published[number]), whole(pattern)), earlier)) is not None:
+                return True
+        return False
+
+    @cached_property
+    def _published(self) -> tuple[list[Pattern], PrefixIndex]:
+        patterns = [*dict.fromkeys(need.pattern for need in self._relay.published if need.pattern is not None)]
+        return patterns, PrefixIndex(map(prefix_of, patterns))
 
     def has_messages(self, broker: int) -> bool:
         """Return whether any message is published at a broker or reaches it."""

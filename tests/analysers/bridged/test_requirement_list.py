@@ -220,6 +220,12 @@ def test_a_link_has_no_demand_once_the_only_subscriber_has_failed():
     assert result(*links, topics=topics, failures={"tolerate": {"brokers": 1}}) == PROVED
 
 
+def test_a_filter_is_unused_if_an_earlier_one_takes_every_published_topic():
+    links = {"between": ["plant", "hub"], "topics": ["line/#", "#"]}, link("hub", "cloud", "line/speed")
+    report = momlint.check_text(text_of(*links, publications=at(plant="line/#"), subscriptions=at(cloud="line/speed")))
+    assert [finding.data["filter"] for finding in report.findings if finding.code == "MOM805"] == ["#"]
+
+
 def test_trace_adds_the_prefix_of_the_publishers_broker(run, folder):
     stripping = link("rabbit", "hub", {"filter": "amq/topic/line/#", "strip": "amq/topic/"})
     topics = {"line/speed": {"publishers": ["rabbit"], "subscribers": ["hub"]}}
