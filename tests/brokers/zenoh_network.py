@@ -18,13 +18,21 @@ from contextlib import ExitStack
 
 import zenoh
 
-from tests.analysers.routed.uplinks.designs import exceeds
 from tests.support.ports import free_ports
 
 _MARK = re.compile(rb"<<([^<>]+)>>")
 _ROUND_SECONDS = 0.03
 #: The time in which the routers must settle after a change.
 _PATIENCE_SECONDS = 30
+
+
+def exceeds(topic, failed, links):
+    """Return whether an observed path exceeds a budget of its topic."""
+    latency = sum(link["latency_ms"] for link in links)
+    budget = topic.get("max_latency_ms", latency)
+    if isinstance(budget, dict):
+        budget = budget["failure" if failed else "normal"]
+    return latency > budget or len(links) > topic.get("max_hops", len(links))
 
 
 class Relays:
@@ -164,7 +172,7 @@ class Network:
             for key, path in paths.items():
                 if path is None:
                     faults[key] = "lost"
-                elif exceeds(self._design, self._design["topics"][key], failed, (), path):
+                elif exceeds(self._design["topics"][key], failed, path):
                     faults[key] = "late"
             if (paths == earlier and proved.isdisjoint(faults)) or time.monotonic() > deadline:
                 return faults

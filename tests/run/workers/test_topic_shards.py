@@ -180,12 +180,12 @@ def test_publications_in_blocks_give_the_serial_report_and_agree_with_the_walker
     monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
     runner, count, follow = Watching(Copying()), 2_000 if ALL else 20, PublicationCoverage.__init__
 
-    def in_blocks(coverage: PublicationCoverage, relay: Any, cross_check: Any = None, _: Any = None) -> None:
-        follow(coverage, relay, cross_check, Parts(runner, least=0))
+    def in_blocks(coverage: PublicationCoverage, relay: Any, _: Any = None) -> None:
+        follow(coverage, relay, Parts(runner, least=0))
 
     for seed in range(count):
         deployment = replace(hubs_with_leaves(Random(seed)), tolerate={}, colours={}, takeover={})
-        if seed % 2:  # Plain entries are checked as subscriptions, which need the publications.
+        if seed % 2:  # The single points of failure of plain entries need the publications.
             entries = tuple(
                 replace(entry, key=entry.key.replace("#", "a"), never=(), max_hops=None) for entry in deployment.entries
             )
