@@ -37,7 +37,9 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
         publishers_of.setdefault(cut.subscriber, set()).add(cut.publishers)
     pairs = sum(len(set().union(*publishers)) for publishers in publishers_of.values())
     topics = tuple(dict.fromkeys(cut.topic for cut in cuts if cut.topic is not None))
-    entries = (key for cut in cuts for key in ((cut.topic,) if cut.entries is None else cut.entries))
+    entries: list[str | None] = []
+    for cut in cuts:
+        entries += (cut.topic,) if cut.entries is None else cut.entries
     return Draft(
         "MOM506",
         colour.place.key,

@@ -101,7 +101,9 @@ class Arriving:
             for followed, origins in classes:
                 if incomplete := origins & ~complete[number]:
                     partly[followed.found.topics.rest()][number] |= incomplete
-                    for constraint, renaming in self._renamings(delivery, followed, number) if is_renamed else ():
+                    if not is_renamed:
+                        continue
+                    for constraint, renaming in self._renamings(delivery, followed, number):
                         would_match[constraint][number] |= renaming & incomplete
         division.required.extend(_with_parts(delivery, partly))
         if not is_renamed:

@@ -137,7 +137,9 @@ class _Lister:
                 continue
             unmatched = Constrained((), (whole(self._ends.filter_at(sink, source.need.broker)),))
             rest = _delivery(source, sink, publishers, subscribers).narrowed(self._relay, self._sets, unmatched)
-            for allowed in self._prohibitions.allowed(rest, source.need.entry, None) if rest else ():
+            if rest is None:
+                continue
+            for allowed in self._prohibitions.allowed(rest, source.need.entry, None):
                 self._add_deliveries(*self._arriving.divided(allowed, is_renamed=True), source, sink)
 
     def _add_deliveries(
