@@ -140,7 +140,8 @@ def compare(path: Path, seen: Counter[str]) -> None:
     assert not is_loop_free or is_single == ("MOM804" not in codes)
     failed = {claim.arrives for claim, holds in zip(export.claims, claims, strict=True) if not holds}
     assert (False in failed) == ("MOM819" in codes)
-    assert (True in failed) == bool(codes & {"MOM803", "MOM602"})
+    # The encodings omit the parts of a publication whose loss is only a warning.
+    assert (True in failed) == bool(errors & {"MOM803", "MOM602"})
     seen["compared"] += 1
     seen["confirmed"] += report.proof.decided_twice == report.proof.questions
     seen.update(f"specification {holds}" for holds in specs)
