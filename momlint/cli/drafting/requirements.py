@@ -94,7 +94,9 @@ def _designs(run: Run) -> list[Opened]:
     """Open the designs among the topology files of a run, one for each document."""
     workspace = run.options.workspace()
     designs = []
-    for file in (file for file, kind in run.kinds.items() if kind == TOPOLOGY):
+    for file, kind in run.kinds.items():
+        if kind != TOPOLOGY:
+            continue
         try:
             if any(is_design(loader.checked) for loader in documents_of(file, workspace)):
                 designs += [open_unit(deployment, workspace) for deployment in named_by(file, workspace)]

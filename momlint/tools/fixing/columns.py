@@ -17,7 +17,10 @@ def column_repair(finding: Finding, opened: Opened) -> ColumnRepair | None:
         repair = loaded.origins.repairs.get((finding.file, finding.span))
         if repair is None or finding.code not in ("MOM104", "MOM113"):
             continue
-        for entry in (rows[0].entry for checked in loaded.checked for rows in checked.rows.values() if rows):
+        entries = []
+        for checked in loaded.checked:
+            entries += [rows[0].entry for rows in checked.rows.values() if rows]
+        for entry in entries:
             uses = [use for use in entry.uses if entry.columns.get(use.variable) == repair.column]
             if entry.table is repair.table and any(use.is_in_topic(entry.place) for use in uses):
                 raise Unpatchable(f"`{uses[0].variable}` is also a part of a topic, whose present name may be right")

@@ -245,7 +245,12 @@ def _forks_of(relay: Relay, junction: Junction) -> Mapping[int, Fork]:
 
 def _binding_forks(of_arc: Mapping[int, Fork], arcs: Iterable[int]) -> list[Fork]:
     """Return the forks of some arcs that must give a copy to an alternative."""
-    return [fork for fork in dict.fromkeys(of_arc[arc] for arc in arcs if arc in of_arc) if not fork.optional]
+    binding: dict[Fork, None] = {}
+    for arc in arcs:
+        fork = of_arc.get(arc)
+        if fork is not None and not fork.optional:
+            binding[fork] = None
+    return [*binding]
 
 
 def located(cause: ChoiceCause, place: Place) -> Diversion:

@@ -44,8 +44,12 @@ def may_keep_long_copy(relay: Relay, followed: Followed, max_hops: int, *, has_t
             senders.get(numbers.get((relay.arcs[step.arc].head, step.topic), -1), []).append(numbers[spot])
     most_hops: dict[int, int] = {}
     for component in strong_components(senders, senders):
-        before = [most_hops[sender] + 1 for number in component for sender in senders[number] if sender in most_hops]
-        most_hops.update(dict.fromkeys(component, max(before, default=0) + len(component) - 1))
+        hops_on_entry = 0
+        for number in component:
+            for sender in senders[number]:
+                if sender in most_hops:
+                    hops_on_entry = max(hops_on_entry, most_hops[sender] + 1)
+        most_hops.update(dict.fromkeys(component, hops_on_entry + len(component) - 1))
     return any(most_hops[numbers[spot]] > max_hops for spots in followed.accepted.values() for spot in spots)
 
 

@@ -173,7 +173,11 @@ def _way_to_accept(miss: _Miss) -> str:
 
 def _for_whole_column(table: Table, column: int, misses: Sequence[_Miss]) -> dict[str, str] | None:
     """Return the new value of each cell if a whole column has capitals, or has lost its leading zeros."""
-    cells = [cell for row in table.rows if isinstance(cell := row[column], str) and cell]
+    cells: list[str] = []
+    for row in table.rows:
+        value = row[column]
+        if isinstance(value, str) and value:
+            cells.append(value)
     causes = {miss.cause for miss in misses}
     # A single selector that wants a few of the cells may have the mistake itself.
     is_confirmed = len({cause.meant for cause in causes}) > 1 or not all(miss.condition.is_literal for miss in misses)
