@@ -135,7 +135,8 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             # One finding stands for all the requirements that have the same cause.
             refuting = [finding for code in sorted(entry.violated) for finding in by_code[code]]
         doubting = [finding for finding in (*about[entry.id], *general) if _may_affect(finding, entry)]
-        if entry.undecided or entry.unchecked or not summary.complete:
+        is_cut = summary.complete and any(finding.meaning.fails_unless_accepted for finding in about[entry.id])
+        if (entry.undecided or entry.unchecked or not summary.complete) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
         if refuting or (entry.violated and summary.complete):
             state, reason, evidence = State.FAILS, _reason(refuting, by_code), _evidence(refuting)

@@ -9,8 +9,8 @@ from functools import cached_property
 from itertools import combinations, product
 from typing import NamedTuple
 
-from tests.reference.bridged_flow import Network, connection_of, exact, first_up
-from tests.reference.bridged_topics import SEPARATORS, Filter, Renaming, example_topics, link_filters
+from tests.reference.bridged_flow import MAX_GROWTH, Network, connection_of, exact, first_up
+from tests.reference.bridged_topics import OTHER, SEPARATORS, Filter, Renaming, example_topics, link_filters
 
 ROLES = "publishers", "subscribers"
 #: The kinds of fault that are warnings. All kinds withhold the proof.
@@ -84,9 +84,14 @@ class Reference:
         self.declares_publishers = bool(self.publishers)
         self.topics = self._example_topics()
         if not self.declares_publishers:
-            # Any broker may then publish any topic, except an external one, of which nothing is known.
-            origins = [name for name, broker in document["brokers"].items() if not broker.get("external")]
-            self.publishers = [Client(origin, None, has_prefix=False) for origin in origins]
+            # Any broker may then publish any topic.
+            self.publishers = [Client(origin, None, has_prefix=False) for origin in document["brokers"]]
+        #: The messages of an external broker can serve a subscription. They are checked only if the file declares them.
+        self.checked_publishers = [
+            publisher
+            for publisher in self.publishers
+            if self.declares_publishers or not document["brokers"][publisher.home].get("external")
+        ]
         self.normal = Scenario(self, frozenset())
 
     def filter_of(self, key):
@@ -111,8 +116,12 @@ class Reference:
         renamings = self.renamings | {Renaming(add=prefix) for prefix in prefixes}
         renamings |= {Renaming(strip=prefix) for prefix in prefixes}
         topics = example_topics(filters, renamings, self.syntax)
-        # No MQTT wildcard matches a first level that starts with a dollar.
-        return [*topics, "$system", SEPARATORS[self.syntax].join(["$system", "other"])]
+        # These show a loop that strips a prefix in every round.
+        topics += sorted({renaming.strip * MAX_GROWTH + OTHER for renaming in self.renamings if renaming.strip})
+        # Brokers reserve the topics that start with a dollar, so those count only if the file names one.
+        if any(topic.startswith("$") for topic in topics):
+            topics += [f"${OTHER}", SEPARATORS[self.syntax].join([f"${OTHER}", OTHER])]
+        return topics
 
     @cached_property
     def messages(self):
@@ -187,7 +196,10 @@ class Reference:
         """Match a topic as the clients write it. An item with its own `syntax` is written as its broker stores it."""
         if publisher.has_prefix and subscriber.has_prefix:
             return subscriber.filter.matches(topic)
-        return self.normal.filter_of(subscriber).matches(self.normal.stored(publisher, "publishers", topic))
+        name = self.normal.stored(publisher, "publishers", topic)
+        # Any other filter means the same at the publisher's broker, where it has the prefix of that broker.
+        at_publisher = subscriber._replace(home=publisher.home)
+        return any(self.normal.filter_of(client).matches(name) for client in (subscriber, at_publisher))
 
     def _would_match(self, publisher, subscriber, topic, renamings):
         """Return whether a subscription would match a topic that had its prefix replaced like another topic."""
@@ -290,7 +302,16 @@ class Scenario:
         }
         served = [client for client in reference.subscribers if self.server(client, "subscribers")]
         self.subscriptions = [(self.server(client, "subscribers"), self.filter_of(client)) for client in served]
-        self.network = Network(reference.document, failed, self.subscriptions if reference.subscribers else None)
+        # `local` subscriptions are AMQP bindings. Alone, they say nothing about the brokers of another protocol.
+        if reference.syntax != "amqp" and all(client.is_local for client in reference.subscribers):
+            self._undeclared = {name for name, broker in self.brokers.items() if "prefix" not in broker}
+        else:
+            self._undeclared = set()
+        if not reference.subscribers:
+            self._undeclared = {*self.brokers}
+        anything = Filter("*", "kafka", reference.syntax)
+        demand = self.subscriptions + [(name, anything) for name in sorted(self._undeclared)]
+        self.network = Network(reference.document, failed, demand if reference.subscribers else None)
 
     def _targets(self, broker, role):
         targets = self.reference.failures.get("takeover", {}).get(broker, [])
@@ -334,8 +355,8 @@ class Scenario:
         return Fault(kind, entry, tuple(sorted(self.failed)), publisher.home, topic, broker)
 
     def faults(self):
-        for publisher, topics in self.reference.messages.items():
-            for topic in topics:
+        for publisher in dict.fromkeys(self.reference.checked_publishers):
+            for topic in self.reference.messages[publisher]:
                 yield from self._loops_and_duplicates(publisher, topic)
         for requirement in self.reference.requirements:
             publisher, subscriber = requirement.publisher, requirement.subscriber
@@ -345,7 +366,7 @@ class Scenario:
             if any(copy.header.broker == broker for run in self.runs(publisher, topic) for copy in run.copies):
                 yield from (self._fault("leak", key, publisher, topic, broker) for key in keys)
         # Each list of targets must outlast a broker with any client, even with only a `local` subscription.
-        for client in self.reference.publishers + self.reference.subscribers:
+        for client in self.reference.checked_publishers + self.reference.subscribers:
             for role in ROLES:
                 if self._targets(client.home, role) and not self._servers[client.home, role]:
                     yield self._fault("stranded", None, client, "", client.home)
@@ -354,15 +375,14 @@ class Scenario:
         runs = self.runs(publisher, topic)
         if any(copy.loops for run in runs for copy in run.copies):
             yield self._fault("loop", None, publisher, topic, "")
-            return
         repeated = set()
         for run in runs:
-            counts = Counter((copy.header.broker, copy.header.topic) for copy in run.copies)
+            counts = Counter((copy.header.broker, copy.header.topic) for copy in run.copies if not copy.loops)
             repeated |= {arrival for arrival, count in counts.items() if count > 1}
         for broker, name in sorted(repeated):
-            # A second copy is a duplicate only if a subscriber gets it, or if the file declares no subscriber.
+            # A second copy is a duplicate only if a subscriber gets it, or if the broker's subscribers are unknown.
             is_wanted = any(server == broker and pattern.matches(name) for server, pattern in self.subscriptions)
-            if is_wanted or not self.reference.subscribers:
+            if is_wanted or (broker in self._undeclared and not self.brokers[broker].get("external")):
                 yield self._fault("duplicate", None, publisher, topic, broker)
 
     def unserved_subscriptions(self):
@@ -372,10 +392,11 @@ class Scenario:
         for subscriber in reference.subscribers:
             if subscriber in expecting:
                 continue
-            # Without declared publishers, its own broker is enough only if it is `local`, or if no other can publish.
-            publishers = reference.publishers
-            if not (reference.declares_publishers or subscriber.is_local or len(publishers) == 1):
-                publishers = [publisher for publisher in publishers if publisher.home != subscriber.home]
+            # Without declared publishers, its own broker is enough only if it is `local`, or the rest is external.
+            checked = reference.checked_publishers
+            publishers = [publisher for publisher in reference.publishers if publisher.home != subscriber.home]
+            if reference.declares_publishers or subscriber.is_local or len(checked) == 1:
+                publishers += [publisher for publisher in checked if publisher.home == subscriber.home]
             messages = [(publisher, topic) for publisher in publishers for topic in reference.messages[publisher]]
             # One message must arrive under every pick and order. A forbidden one does not count.
             messages = [message for message in messages if not reference.is_forbidden(*message, subscriber.home)]

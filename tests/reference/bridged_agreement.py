@@ -60,14 +60,14 @@ def _follows_alike(command, document, seed, report):
         failed = rng.choice([(), *(sorted(failed) for failed in failures if failed.isdisjoint(ends))])
         code, answer = _follow(command, *ends, route.topic, failed)
         return [] if code == 0 and answer.get("certain", True) else ["loses a message of a proved file"]
-    # A message that arrives under the wrong name also counts as arrived, so leave out files that rename.
-    if reference.renamings or any("prefix" in broker for broker in document["brokers"].values()):
-        return None
+    # A message that arrives under the wrong name counts as arrived. The answer then reports the entry that loses it.
+    renames = reference.renamings or any("prefix" in broker for broker in document["brokers"].values())
     for finding in _normal_faults(report, "MOM803"):
-        witness = finding.witness
-        if witness.source and witness.topic and witness.source != witness.destination:
+        witness, has_entry = finding.witness, finding.affected and finding.affected.topics
+        if witness.source and witness.topic and witness.source != witness.destination and (has_entry or not renames):
             code, answer = _follow(command, witness.source, witness.destination, witness.topic)
-            return ["delivers a lost message"] if code == 0 and answer.get("certain", True) else []
+            is_lost = any(entry["result"] == "lost" for entry in answer.get("requirements", ()))
+            return ["delivers a lost message"] if code == 0 and answer.get("certain", True) and not is_lost else []
     return None
 
 

@@ -111,6 +111,9 @@ def disagreements(document, report):
     warnings = WARNINGS | {"cut"} if cuts_all else WARNINGS
     for key, states in entry_states(document, report).items():
         kinds = {fault.kind for fault in faults if fault.entry == key}
+        # An entry has one state, so a doubt hides that it is also undecided.
+        if is_undecided(report) and "doubted" in states:
+            states.add("undecided")
         lines += _entry_disagreements(kinds, kinds - warnings, states, bool(faults) or has_advice)
     return [*dict.fromkeys(lines)]
 

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from tests.reference.bridged_topics import SEPARATORS, Renaming, link_filters, renaming_of
 
 #: A topic that has gained this many levels grows for ever. The files have too few brokers and hops to stop it later.
+#: Likewise, if a copy has lost a prefix this often, the rounds of its loop depend only on the length of its topic.
 MAX_GROWTH = 7
 #: The search of one message gives up after this many steps.
 MAX_STEPS = 400
@@ -279,13 +280,14 @@ class Network:
         path = (*copy.path, step)
         separator = SEPARATORS[self.syntax]
         grows = step.header.topic.count(separator) >= published_topic.count(separator) + MAX_GROWTH
+        shrinks = sum(bool(earlier.renaming.strip) for earlier in path) >= MAX_GROWTH
         return Copy(
             header=step.header,
             path=path,
             time=copy.time + arc.latency + self._processing(arc.receiver),
             message=path if arc.link.get("forgets") else copy.message,
             is_deduplicated=bool(arc.link.get("deduplicated")),
-            loops=grows or self._closes_cycle(path),
+            loops=grows or shrinks or self._closes_cycle(path),
         )
 
     def _closes_cycle(self, path):

@@ -324,6 +324,12 @@ def _renamed_entry(document, rng):
     _add_entry(document, spelt(document, text), publishers=publishers, subscribers=subscribers, arrives_as=arrives_as)
 
 
+def _reserved_entry(document, rng):
+    """Require topics that start with a dollar. No leading MQTT wildcard matches them."""
+    _, publishers, subscribers = _route(document, rng)
+    _add_entry(document, spelt(document, "$system/#"), publishers=publishers, subscribers=subscribers)
+
+
 def _entry_without_publishers(document, rng):
     _add_entry(document, spelt(document, rng.choice(CLIENT_FILTERS)), subscribers=_some_brokers(document, rng))
 
@@ -406,6 +412,7 @@ def _latency_budget(document, rng):
 CLIENT_EDITS = [
     (_entry, 0.35),
     (_renamed_entry, 0.15),
+    (_reserved_entry, 0.06),
     (_lists, 0.2),
     (_publication, 0.2),
     (_subscription, 0.2),

@@ -188,15 +188,18 @@ def irrelevance(document, seed, report):
 
 
 def size(document, seed, report):
-    """The findings are the same with the reductions on and off."""
+    """The findings are the same with the reductions on and off. The two searches reach their limits at other times."""
     reports = [report, check(document, reduced=not is_reduced(seed))]
+    if any(map(is_undecided, reports)):
+        return None
     plain, reduced = reports[::-1] if is_reduced(seed) else reports
     before, after = (
         {f"{finding.code} {finding.severity.value}" for finding in answer.findings} for answer in (plain, reduced)
     )
     lines = [f"the reductions remove {name}" for name in sorted(before - after)]
     lines += [f"the reductions add {name}" for name in sorted(after - before)]
-    if not lines and entry_states(document, plain) != entry_states(document, reduced):
+    states = zip(entry_states(document, plain).values(), entry_states(document, reduced).values(), strict=True)
+    if not lines and any(old != new and "undecided" not in old | new for old, new in states):
         lines.append("the reductions change the state of an entry")
     if not lines and plain.verdict.status != reduced.verdict.status:
         lines.append("the reductions change the verdict")

@@ -32,7 +32,7 @@ def _levels_match(syntax, wanted, levels):
         return not levels
     if wanted[0] == MANY_LEVELS[syntax] and (syntax == "amqp" or len(wanted) == 1):
         if syntax == "nats":
-            return levels not in ([], [""])
+            return bool(levels)
         return any(_levels_match(syntax, wanted[1:], levels[taken:]) for taken in range(len(levels) + 1))
     if not levels or wanted[0] not in (ONE_LEVEL[syntax], levels[0]):
         return False
@@ -61,7 +61,8 @@ class Filter(NamedTuple):
         shapes = [()]
         for level in self.text.split(separator_of(self.syntax, self.routing_syntax)):
             if level == many:
-                endings = [(), (None,)]
+                # A leading `#` must also reach beyond the levels that other filters name.
+                endings = [(), (None,)] if self.text.endswith(many) else [(), (None,), (None, None)]
             elif self.syntax == "kafka" and level == "?":
                 endings = [("z",), (None,)]
             elif self.syntax == "kafka":

@@ -371,7 +371,8 @@ class _BridgedAnalysis:
         from momlint.analysers.bridged.model.scenarios import colours_of
 
         self._requirements(outcomes)
-        if not all(need.required for need in outcomes.relay.wanted) or outcomes.listed.expected:
+        has_subscriptions = not all(need.required for need in outcomes.relay.wanted)
+        if has_subscriptions or outcomes.listed.expected or outcomes.listed.starved:
             outcomes.find_faults()
             if not outcomes.finished:
                 self.ledger.leave_undecided(_UNFINISHED)

@@ -6,9 +6,10 @@ A filter is *shadowed* if earlier filters of the same link match all its topics.
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Sequence
 from functools import cached_property
 
-from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, whole
+from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, beginning, whole
 from momlint.analysers.bridged.model.form import Need
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -73,17 +74,31 @@ class FilterUsage:
         """Return whether a filter may be the first to match a topic of a shared class."""
         tail, entries = self._relay.arcs[arc].tail, self._relay.arcs[arc].entries
         pattern = entries[position].pattern
-        if not self.matches_any(tail, pattern):
-            return False
-        if pattern is None or any(topic != Rewritten() for _, topic in self._arrivals[tail]):
-            return True
-        # Every topic has its published name here, and a class may hold more topics than are published.
+        if pattern is None:
+            return bool(self._arrivals[tail])
         before = (entry.pattern for entry in entries[:position] if entry.pattern is not None)
-        earlier = tuple(whole(other) for other in before if overlap(prefix_of(other), prefix_of(pattern)))
-        published, index = self._published
-        for number in index.along(prefix_of(pattern)):
-            if self._sets.example(Constrained((whole(published[number]), whole(pattern)), earlier)) is not None:
-                return True
+        earlier = [other for other in before if overlap(prefix_of(other), prefix_of(pattern))]
+        return self._matches_published(tail, pattern, earlier)
+
+    def _matches_published(self, broker: int, pattern: Pattern, earlier: Sequence[Pattern] = ()) -> bool:
+        """Return whether a published topic of a shared class matches a filter at a broker, and no `earlier` one.
+
+        Such a class may hold more topics than are published, and a filter may match only a part of it.
+        """
+        classes, (published, index) = self._outcomes.classes, self._published
+        for topic_class, name in self._arrivals[broker]:
+            if not overlap(prefix_of(pattern), topic_class.prefix(name)):
+                continue
+            if name.is_fixed:
+                if self._sets.contains(Constrained((whole(pattern),), tuple(map(whole, earlier))), name.add):
+                    return True
+                continue
+            matching = classes.carried(pattern, name, topic_class)
+            inside, outside = topic_class.topics.part(matching)
+            outside += tuple(classes.carried(other, name, topic_class) for other in earlier)
+            for number in index.along(max(topic_class.topics.beginning, beginning(matching), key=len)):
+                if self._sets.example(Constrained((*inside, whole(published[number])), outside)) is not None:
+                    return True
         return False
 
     @cached_property
@@ -96,17 +111,14 @@ class FilterUsage:
         return broker in self._relay.origins or bool(self._arrivals[broker])
 
     def matches_any(self, broker: int, pattern: Pattern | None) -> bool:
-        """Return whether a filter matches a topic of any class at a broker, or may match a shared class."""
+        """Return whether a filter matches a published topic at a broker."""
         is_shared = self._outcomes.coverage is not None
         if pattern is None:
             return not is_shared or bool(self._arrivals[broker])
-        for topic_class, topic in self._arrivals[broker]:
-            if is_shared and not topic.is_fixed:
-                if overlap(prefix_of(pattern), topic_class.prefix(topic)):
-                    return True
-            elif self._outcomes.classes.share(topic_class, topic, pattern) is not False:
-                return True
-        return False
+        if is_shared:
+            return self._matches_published(broker, pattern)
+        share = self._outcomes.classes.share
+        return any(share(topic_class, topic, pattern) is not False for topic_class, topic in self._arrivals[broker])
 
     def shadows(self, arc: int) -> dict[int, int]:
         """Map each filter that earlier ones cover completely to the first of them."""

@@ -244,3 +244,121 @@ def test_diff_fails_if_a_new_publication_misses_a_subscription(run, folder, forw
         (folder / name).mkdir()
         (folder / name / "topology.yaml").write_text(text)
     assert run("diff", "old/topology.yaml", "new/topology.yaml").code == code
+
+
+def states(*links, **sections):
+    report = momlint.check_text(text_of(*links, **sections))
+    return {entry.topic: entry.state for entry in report.verdict.requirements}
+
+
+@pytest.mark.parametrize(("never", "expected"), [("cloud", UNDELIVERED), ("office", PROVED)])
+def test_a_subscriber_needs_a_publisher_that_never_does_not_bind(never, expected):
+    topics = {
+        "line/#": {"publishers": ["plant"], "never": [never]},
+        "line/speed": {"publishers": ["plant"], "subscribers": ["lab"]},
+        "+/speed": {"subscribers": ["cloud"]},
+    }
+    to_cloud = link("plant", "cloud") if expected == PROVED else link("cloud", "plant")
+    assert result(link("plant", "lab"), link("office", "lab"), to_cloud, topics=topics) == expected
+
+
+def test_an_entry_without_publishers_can_be_an_exception_to_never():
+    topics = SECRET | {"recipes/cake": CAKE, "recipes/+": {"subscribers": ["cloud"]}}
+    assert result(*TO_THE_LAB, link("york", "cloud"), topics=topics) == PROVED
+    assert result(*TO_THE_LAB, link("cloud", "york"), topics=topics) == UNDELIVERED
+
+
+def test_an_exception_to_never_serves_a_wider_subscription():
+    topics = SECRET | {"recipes/cake": CAKE | {"subscribers": ["cloud"]}}
+    assert result(*TO_THE_LAB, link("york", "cloud"), topics=topics, subscriptions=at(cloud="#")) == PROVED
+
+
+def test_never_leaves_a_broker_its_own_messages():
+    sections = {
+        "brokers": {"leeds": {}, "lab": {}, "cloud": {"external": True}},
+        "publications": at(cloud="recipes/cake"),
+        "subscriptions": at(cloud="#"),
+    }
+    assert result(link("leeds", "lab"), link("cloud", "lab"), topics=SECRET, **sections) == PROVED
+
+
+WITH_PARTNER = {"brokers": {"partner": {"external": True}, "plant": {}, "lab": {}}, "subscriptions": at(plant="cmd/x")}
+
+
+@pytest.mark.parametrize(("forwarded", "expected"), [("cmd/#", PROVED), ("status/#", UNDELIVERED)])
+def test_an_external_broker_serves_a_subscription_without_publications(forwarded, expected):
+    assert result(link("partner", "plant", forwarded), link("plant", "lab"), **WITH_PARTNER) == expected
+
+
+@pytest.mark.parametrize(("forwarded", "expected"), [("cmd/#", PROVED), ("status/#", UNDELIVERED)])
+def test_a_colour_must_keep_the_messages_of_an_external_broker(forwarded, expected):
+    links = link("partner", "plant", id="dsl"), link("partner", "plant", forwarded, id="lte"), link("plant", "lab")
+    routing = {"protocol": "relay", "guard": {"once": True}}
+    assert result(*links, routing=routing, colours={"red": ["dsl"]}, **WITH_PARTNER) == expected
+
+
+@pytest.mark.parametrize(("other", "expected"), [("status", PROVED), ("$SYS.load", UNDELIVERED)])
+def test_an_mqtt_link_drops_reserved_topics_once_the_file_names_one(other, expected):
+    links = link("plant", "cloud", "#", syntax="mqtt"), link("lab", "cloud")
+    topics = {
+        ">": {"publishers": ["plant"], "subscribers": ["cloud"]},
+        other: {"publishers": ["lab"], "subscribers": ["cloud"]},
+    }
+    assert result(*links, routing={"product": "nats"}, topics=topics) == expected
+
+
+def test_an_empty_level_serves_no_subscription_under_nats():
+    denying = link("hub", "shop", {"filter": "orders.>", "deny": True}, ">")
+    subscriptions = [{"at": "shop", "filter": "orders.*", "syntax": "kafka"}]
+    assert result(denying, routing={"product": "nats"}, subscriptions=subscriptions) == UNDELIVERED
+
+
+def test_a_nats_wildcard_matches_an_empty_mqtt_level_beside_kafka_filters():
+    lists = {"publications": [{"at": "plant", "filter": "line/*", "syntax": "kafka"}], "subscriptions": at(hq="line/#")}
+    assert result(link("plant", "hq", "line.>", syntax="nats"), **lists) == PROVED
+
+
+def test_a_failed_subscriber_does_not_make_the_subscriptions_unknown():
+    links = link("hub", "partner", demand_hops=3), link("hub", "shop")
+    sections = {
+        "topics": {"prices": {"publishers": ["hub"], "subscribers": ["shop"], "never": ["partner"]}},
+        "subscriptions": [{"at": "shop", "filter": "prices", "local": True}],
+    }
+    assert result(*links, failures={"tolerate": {"brokers": 1}}, **sections) == PROVED
+
+
+def test_a_lost_subscription_does_not_affect_the_entry_with_its_filter():
+    topics = {"a/#": {"publishers": ["a"], "subscribers": ["b"]}}
+    report = momlint.check_text(text_of(link("a", "b"), link("c", "a"), topics=topics, subscriptions=at(c="a/#")))
+    assert [finding.affected.topics for finding in report.findings if finding.code == "MOM803"] == [()]
+
+
+def test_a_lost_subscription_does_not_hide_the_cut_of_the_entry_with_its_filter():
+    sections = {
+        "topics": {"a/#": {"publishers": ["west"], "subscribers": ["kiosk"]}},
+        "publications": at(east="a/x"),
+        "subscriptions": at(west="a/#"),
+        "failures": {"tolerate": "single-link", "unprotected": ["kiosk"]},
+    }
+    assert states({"between": ["east", "west"]}, {"between": ["east", "kiosk"]}, **sections) == {"a/#": "doubted"}
+
+
+def test_a_cut_fails_an_entry_that_also_misses_a_part():
+    sections = {
+        "topics": {"a/x": {"subscribers": ["hq"]}},
+        "publications": at(leeds="a/x", hull="a/x", york="a/#"),
+        "colours": {"red": ["leeds->hq"]},
+    }
+    assert states(link("leeds", "hq"), link("hull", "hq"), link("hq", "york"), **sections) == {"a/x": "fails"}
+
+
+@pytest.mark.parametrize(
+    ("first", "keys"),
+    [("#", {"max_hops": 2}), ({"filter": "#", "add": "site/"}, {})],
+    ids=["hop limit", "renamed"],
+)
+def test_a_filter_is_unused_if_only_its_prefix_fits_a_publication(first, keys):
+    unused = "line/alarm/#" if keys else "site/line/alarm/#"
+    links = link("plant", "hub", first), link("hub", "cloud", unused, **keys)
+    report = momlint.check_text(text_of(*links, publications=at(plant="+/speed")))
+    assert [finding.data["filter"] for finding in report.findings if finding.code == "MOM805"] == [unused]

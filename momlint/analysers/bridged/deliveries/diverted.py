@@ -7,12 +7,13 @@ choices lead it to a subscription and others do not. The order of arrival over `
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cached_property
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.matching.patterns import Tokens
-from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.arrivals import Arrivals
 from momlint.analysers.bridged.search.classes import Classes, TopicClass
@@ -47,6 +48,30 @@ def diverted(outcomes: Outcomes, cross_check: CrossCheck | None = None) -> list[
     return [message for number, message in unserved.items() if number not in search.served]
 
 
+class ExternalSources:
+    """Follows the messages of the external brokers on demand. Only the subscriptions need those messages."""
+
+    def __init__(self, outcomes: Outcomes) -> None:
+        self._relay, self._cross_check = outcomes.relay, outcomes.cross_check
+
+    def serving(self, need: Need) -> int:
+        """Return the set of external brokers of which a message is certain to reach a subscription."""
+        return self._sources.get(need, 0)
+
+    @cached_property
+    def _sources(self) -> dict[Need, int]:
+        relay, sources = self._relay, dict[Need, int]()
+        search = _Search(relay, self._cross_check, with_local=True)
+        for origin in relay.published_at:
+            if relay.may_publish(origin) or not relay.outs[origin]:
+                continue
+            search.served.clear()
+            search.follow(origin)
+            for need in map(relay.wanted.__getitem__, search.served):
+                sources[need] = sources.get(need, 0) | 1 << origin
+        return sources
+
+
 def _leading_to_forks(relay: Relay) -> set[int]:
     """Return the brokers from which a chain of links leads to a fork."""
     senders: dict[int, list[int]] = {}
@@ -63,13 +88,13 @@ def _leading_to_forks(relay: Relay) -> set[int]:
 
 
 class _Search:
-    def __init__(self, relay: Relay, cross_check: CrossCheck | None) -> None:
+    def __init__(self, relay: Relay, cross_check: CrossCheck | None, *, with_local: bool = False) -> None:
         #: The subscriptions that some message is certain to reach.
         self.served: set[int] = set()
         self._relay, self._cross_check, self._classes = relay, cross_check, Classes(relay)
         self._wanted_at: dict[int, list[int]] = {}
         for number, need in enumerate(relay.wanted):
-            if not (need.local or need.required):
+            if not need.required and (with_local or not need.local):
                 self._wanted_at.setdefault(need.broker, []).append(number)
 
     def follow(self, origin: int) -> list[Diverted]:

@@ -77,8 +77,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     broker_name, name = relay.names[first.need.broker], relay.language.text(first.topic)
     changes = _all_changes(cause)
     related = _related(outcomes, cause, changes)
-    filters = dict.fromkeys(message.need.name for message in cause.missing)
-    topics = tuple(key for key in filters if key in relay.topic_names)
+    topics = tuple(dict.fromkeys(message.need.entry for message in cause.missing if message.need.entry is not None))
     affected = Affected(topics, _count_routes(cause.missing))
     routes = tuple(
         (relay.names[lost.source] if lost.is_known else "", relay.names[lost.need.broker], lost.need.place)

@@ -139,7 +139,7 @@ def _sample_messages(lost: Sequence[Lost]) -> dict[tuple[int, Tokens], list[tupl
 
 def _diverted(loss: Lost) -> UndeliveredMessage:
     source, (broker, place, queue, _) = next(members_of(loss.publishers)), loss.subscriber
-    need = Need(broker, None, loss.requirement.label, place, required=True)
+    need = Need(broker, None, loss.requirement.label, place, required=True, entry=loss.requirement.entry)
     others = loss.publishers ^ (1 << source)
     return UndeliveredMessage(
         source,
@@ -170,7 +170,9 @@ def _needs(relay: Relay, sets: TopicSets, loss: Lost, source: int) -> list[Need]
             return []
         if not takes_name and arriving is None:
             patterns += [pattern for pattern, denies in filters if not denies]
-    return [Need(broker, pattern, requirement.label, place, required=True) for pattern in patterns]
+    return [
+        Need(broker, pattern, requirement.label, place, required=True, entry=requirement.entry) for pattern in patterns
+    ]
 
 
 def _misnamed(

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import chain
 
 from momlint.analysers.bridged.choices.certainty import Diversion
-from momlint.analysers.bridged.deliveries.diverted import diverted
+from momlint.analysers.bridged.deliveries.diverted import ExternalSources, diverted
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairSearch
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import Need, Relay
@@ -60,23 +61,28 @@ def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
     Raises `ReplayError`, or `TooLarge` if a message may arrive after more rounds of a loop than the search followed.
     """
     relay = outcomes.relay
-    if all(need.required for need in relay.wanted):
-        return
     if not relay.publishes_anything:
         yield from _without_source(outcomes)
         return
-    if not outcomes.origins:
+    if all(need.required for need in relay.wanted) or not outcomes.origins:
         return
+    yield from _unserved(outcomes, ExternalSources(outcomes))
+
+
+def _unserved(outcomes: Outcomes, external: ExternalSources) -> Iterator[UndeliveredMessage]:
+    """Yield a message for each subscription that receives none, if any broker may publish any topic."""
+    relay = outcomes.relay
     # `lacking` holds the possible messages of each subscription, and `order` the order in which to explain them.
     needs, analysed = _unproved(outcomes)
     lacking, index = [], ClassIndex(analysed)
     for need in needs:
-        if not need.required and (absent := _from_classes(outcomes, need, index.candidates(need))):
+        absent = [] if need.required else _from_classes(outcomes, need, index.candidates(need))
+        if absent and not external.serving(need):
             lacking.append(absent)
     if lacking and outcomes.stopped_at_loops:
         raise TooLarge
     if lacking and outcomes.reduction is not None and outcomes.size <= UNREDUCED_UP_TO:
-        yield from missing(outcomes.unreduced)
+        yield from _unserved(outcomes.unreduced, external)
         return
     order = [(analysed_class.topic_class.origin, analysed_class.topic_class.example) for analysed_class in analysed]
     _add_changes(outcomes, lacking, order)
@@ -84,14 +90,19 @@ def missing(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
         # Of the possible publishers, report the one that needs the fewest changes.
         yield min(messages, key=lambda message: _NO_PATH_COST if message.changes is None else len(message.changes))
     for number, source, topic, diversion in diverted(outcomes, outcomes.cross_check):
-        yield UndeliveredMessage(source, topic, relay.wanted[number], None, is_known=False, diversion=diversion)
+        if not external.serving(relay.wanted[number]):
+            yield UndeliveredMessage(source, topic, relay.wanted[number], None, is_known=False, diversion=diversion)
 
 
 def _without_source(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
     """Yield the subscriptions to which no declared publisher must deliver anything."""
+    relay = outcomes.relay
+    if not relay.topology.sharing and all(need.required for need in relay.wanted):
+        return
     listed = outcomes.listed
-    for number, need in enumerate(outcomes.relay.wanted):
-        if need.required or number in listed.sources or _is_published_locally(outcomes, need):
+    without_source = (need for number, need in enumerate(relay.wanted) if number not in listed.sources)
+    for need in chain((need for need in without_source if not need.required), listed.starved):
+        if _is_published_locally(outcomes, need):
             continue
         if outcomes.stopped_at_loops or listed.is_partial:
             raise TooLarge
@@ -137,7 +148,7 @@ def _accepts_local(outcomes: Outcomes, need: Need) -> bool:
 
 def _is_published_locally(outcomes: Outcomes, need: Need) -> bool:
     relay = outcomes.relay
-    if relay.topology.brokers[need.broker].external or not _accepts_local(outcomes, need):
+    if not relay.may_publish(need.broker) or not _accepts_local(outcomes, need):
         return False
     pairs = ((need.pattern, publication.pattern) for publication in relay.published_at.get(need.broker, ()))
     both = (Constrained(tuple(whole(pattern) for pattern in pair if pattern is not None), ()) for pair in pairs)

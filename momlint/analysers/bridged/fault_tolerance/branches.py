@@ -33,8 +33,8 @@ class Loss(NamedTuple):
 
 
 def _by_topic(relay: Relay) -> list[int]:
-    """Return, for each subscription, the bit set of those that name the same declared topic, or also name none."""
-    keys = [need.name if need.name in relay.topic_names else None for need in relay.wanted]
+    """Return, for each subscription, the bit set of those that belong to the same entry, or also to none."""
+    keys = [need.entry for need in relay.wanted]
     groups: dict[str | None, int] = defaultdict(int)
     for number, key in enumerate(keys):
         groups[key] |= 1 << number

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cached_property
 
+from momlint.analysers.bridged.deliveries.diverted import ExternalSources
 from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage, missing
 from momlint.analysers.bridged.fault_tolerance.exemptions import Exempt, ScenarioExemptions
 from momlint.analysers.bridged.model.form import Need
@@ -24,6 +25,7 @@ class OpenSubscriptions:
 
     def __init__(self, outcomes: Outcomes) -> None:
         self._outcomes = outcomes
+        self._external = ExternalSources(outcomes)
 
     def missed(
         self, scenario: Scenario, after: Outcomes, exemptions: ScenarioExemptions, exempt: Exempt
@@ -55,4 +57,4 @@ class OpenSubscriptions:
         """Return the other brokers that serve a subscription in normal operation."""
         outcomes = self._outcomes.unreduced
         origins = {analysed.topic_class.origin for analysed in outcomes.analysed if outcomes.arrives(analysed, need)}
-        return bit_set(origins - {need.broker})
+        return bit_set(origins - {need.broker}) | self._external.serving(need)

@@ -159,9 +159,9 @@ class Shortcuts:
                 required = sources and sources & connected(None, wanted[number].broker)
                 cut[number] = required and required & connected.beyond_uplinks(None, wanted[number].broker)
                 interrupted[number] = required & ~cut[number]
-            names = {wanted[number].name for number, sources in interrupted.items() if sources}
+            owners = {(wanted[number].entry, wanted[number].name) for number in interrupted if interrupted[number]}
             for number, sources in cut.items():
-                if sources and wanted[number].name not in names:
+                if sources and (wanted[number].entry, wanted[number].name) not in owners:
                     cuts.append((next(members_of(sources)), wanted[number].broker))
             return interrupted
 
@@ -209,8 +209,8 @@ def loss_finding(code: str, scenario: Scenario, lost: Loss) -> Draft:
     """Return MOM501 or MOM502 for what a failure interrupts."""
     relay = scenario.normal
     source, number = lost.first
-    names = dict.fromkeys(relay.wanted[need].name for need in lost.needs)
-    affected = Affected(tuple(name for name in names if name in relay.topic_names), lost.pairs)
+    entries = dict.fromkeys(relay.wanted[need].entry for need in lost.needs)
+    affected = Affected(tuple(key for key in entries if key is not None), lost.pairs)
     return interruption(
         code, scenario, source, relay.wanted[number].broker, filter_=relay.wanted[number].name, affected=affected
     )

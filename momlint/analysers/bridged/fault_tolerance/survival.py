@@ -231,9 +231,9 @@ class Survival:
         interrupted = self._interrupted(scenario, verdict.undelivered)
         if interrupted:
             drafts.append(self._interruption(scenario, verdict, interrupted))
-        interrupted_labels = {self._by_key[key].label for key, _ in interrupted}
+        interrupted_owners = {self._owner_of(key) for key, _ in interrupted}
         for (key, subscriber), publishers in self._interrupted(scenario, verdict.cut_beyond).items():
-            if self._by_key[key].label not in interrupted_labels:
+            if self._owner_of(key) not in interrupted_owners:
                 broker = scenario.relay.owners[subscriber.broker]
                 drafts.append(cut_beyond_uplink(scenario, next(members_of(publishers)), broker))
                 break
@@ -261,6 +261,10 @@ class Survival:
     @cached_property
     def _by_key(self) -> dict[str, Requirement]:
         return {requirement.topic.name: requirement for requirement in self.requirements}
+
+    def _owner_of(self, key: str) -> tuple[str | None, str]:
+        """Identify the entry or subscription of a requirement. The filter of a subscription may equal a key."""
+        return self._by_key[key].entry, self._by_key[key].label
 
     def _interrupted(self, scenario: Scenario, undelivered: _Routes) -> _Routes:
         """Return the undelivered routes of a failure, without those that were broken before their ends moved."""

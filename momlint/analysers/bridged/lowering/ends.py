@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Iterator, Mapping
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens
@@ -11,6 +11,7 @@ from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.model.requirements import Binding, Subscriber
 from momlint.model.topology.resolved import Topic
+from momlint.model.topology.sharing import Sharing
 
 
 class Source(NamedTuple):
@@ -22,28 +23,34 @@ class Source(NamedTuple):
 
 
 class Sink(NamedTuple):
-    """The subscribers of one filter. `numbers` has the position of each in `Relay.wanted`."""
+    """The subscribers of one filter. `numbers` has the position of each in `Relay.wanted`.
+
+    If it `is_replaced`, resolution has replaced its entry by one for each overlap. `entry` is then the first of those.
+    """
 
     need: Need
     subscribers: tuple[Subscriber, ...]
     numbers: Mapping[Subscriber, int]
     entry: Topic | None
+    is_replaced: bool = False
 
     def takes(self, source: Source) -> bool:
         """Return whether the two need a derived requirement. Resolution has paired the entries that have publishers."""
+        if self.is_replaced:
+            return False
         if self.entry is None or not self.entry.publishers:
             return True
         return source.entry is None and self.entry.arrives_as is None
 
 
 class Ends:
-    """The `sources` and the `sinks` of a topology. The entries that resolution adds for overlaps are in neither."""
+    """The `sources` and the `sinks` of a topology. The entries that resolution adds for overlaps are no sources."""
 
     def __init__(self, relay: Relay) -> None:
         self._relay = relay
         self._entries = {topic.name: topic for topic in relay.topology.topics}
         self.sources = self._sources()
-        self.sinks = self._sinks()
+        self.sinks = [*self._sinks(), *self._replaced_sinks()]
         self._indexes: dict[Tokens, PrefixIndex] = {}
 
     def filter_at(self, sink: Sink, broker: int) -> Pattern:
@@ -91,3 +98,20 @@ class Ends:
             subscribers = {kind(wanted[number].broker, wanted[number].place): number for number in numbers}
             sinks.append(Sink(first, tuple(subscribers), subscribers, self._entry_of(first)))
         return sinks
+
+    def _replaced_sinks(self) -> Iterator[Sink]:
+        """Yield the subscribers of each entry without publishers that has got those of other entries."""
+        relay, sharing = self._relay, self._relay.topology.sharing
+        publishing = {shared for shared in sharing.values() if shared.source is None}
+        groups: dict[Sharing, dict[Subscriber, int]] = defaultdict(dict)
+        for number, need in enumerate(relay.wanted):
+            if need.entry in sharing and (written := sharing[need.entry]._replace(source=None)) not in publishing:
+                groups[written].setdefault(Subscriber(need.broker, need.place), number)
+        for written, numbers in groups.items():
+            first, text = relay.wanted[next(iter(numbers.values()))], written.subscribed
+            need = first._replace(
+                pattern=relay.language.filter(relay.topology.brokers[first.broker].prefix + text),
+                name=text,
+                elsewhere=tuple((prefix, relay.language.filter(prefix + text)) for prefix, _ in first.elsewhere),
+            )
+            yield Sink(need, tuple(numbers), numbers, self._entry_of(first), is_replaced=True)

@@ -12,19 +12,22 @@ A subscription is an item of ``subscriptions`` or a subscriber of an entry, whos
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from itertools import chain
 
+from momlint.analysers.bridged.lowering.allowed import Allowed
 from momlint.analysers.bridged.lowering.arriving import Arriving
 from momlint.analysers.bridged.lowering.ends import Ends, Sink, Source
 from momlint.analysers.bridged.lowering.prohibitions import Prohibitions
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
-from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.model.scenarios import split_nodes
 from momlint.analysers.bridged.search.arrivals import bit_set
 from momlint.model.topology.resolved import UNLISTED, Topic
+from momlint.model.topology.sharing import Sharing
 
 
 @dataclass
@@ -40,6 +43,8 @@ class RequirementList:
     routes: dict[str, int] = field(default_factory=dict)
     #: The entries that are an end of a derived delivery, so that they need no route of their own.
     heard: set[str] = field(default_factory=set)
+    #: The subscribers of the entries without publishers, for which ``never`` forbids all that other entries share.
+    starved: list[Need] = field(default_factory=list)
     #: Whether a publication had too many topics or paths to follow, so that some deliveries may be missing.
     is_partial: bool = False
 
@@ -72,25 +77,51 @@ class _Lister:
     def __init__(self, relay: Relay, entries: list[Requirement]) -> None:
         self._relay, self._entries = relay, entries
         self._sets, self._ends = TopicSets(relay.language), Ends(relay)
-        self._prohibitions = Prohibitions(relay, entries, self._ends, self._sets)
         self._arriving = Arriving(relay, self._ends, self._sets)
         self._split = split_nodes(relay)
         self._has_subscriptions = any(not need.required for need in relay.wanted)
         self._list = RequirementList([])
         self._keys = Counter(topic.name for topic in relay.topology.topics)
         self._sources: dict[int, int] = defaultdict(int)
+        #: The brokers to which each written entry gets an allowed delivery of another entry.
+        self._served: dict[Sharing, set[int]] = defaultdict(set)
+        #: For each source, the requirements by which other entries forbid its topics.
+        self._bound = self._bound_by_source()
+        self._allowed = Allowed(relay, [*entries, *chain.from_iterable(self._bound)], self._sets)
 
     def run(self) -> RequirementList:
         for entry in self._entries:
             self._add_entry(entry)
-        for source in self._ends.sources:
+        for source, bound in zip(self._ends.sources, self._bound, strict=True):
+            self._list.required += [self._keyed(part, f"{part.topic.name} from {source.need.name}") for part in bound]
             try:
                 self._add_source(source)
             except TooLarge:
                 self._list.is_partial = True
         self._list.sources = dict(self._sources)
+        self._list.starved = [*self._starved()]
         self._count_routes()
         return self._list
+
+    def _bound_by_source(self) -> list[list[Requirement]]:
+        prohibitions = Prohibitions(self._relay, self._entries, self._ends, self._sets)
+        bound: list[list[Requirement]] = [[] for _ in self._ends.sources]
+        for source, requirements in zip(self._ends.sources, bound, strict=True):
+            try:
+                requirements.extend(prohibitions.binding(source))
+            except TooLarge:
+                self._list.is_partial = True
+        return bound
+
+    def _starved(self) -> Iterator[Need]:
+        for sink in self._ends.sinks:
+            if sink.entry is None or not sink.is_replaced:
+                continue
+            served = self._served[self._relay.topology.sharing[sink.entry.name]._replace(source=None)]
+            for subscriber, number in sink.numbers.items():
+                if subscriber.broker not in served:
+                    pattern = self._ends.filter_at(sink, subscriber.broker)
+                    yield self._relay.wanted[number]._replace(pattern=pattern, name=sink.need.name)
 
     def _add_entry(self, entry: Requirement) -> None:
         """Add an entry. One that resolution has made for an overlap leaves out what ``never`` forbids."""
@@ -98,9 +129,9 @@ class _Lister:
         if sharing is None or sharing.source is None:
             self._list.required.append(entry)
             return
-        prefix = self._relay.topology.brokers[entry.publishers[0]].prefix
-        subscribed = self._relay.language.filter(prefix + sharing.subscribed)
-        parts = [*self._prohibitions.allowed(entry, sharing.source, subscribed)]
+        parts = [*self._allowed.parts_of(entry)]
+        for part in parts:
+            self._served[sharing._replace(source=None)].update(subscriber.broker for subscriber in part.subscribers)
         if parts == [entry]:
             self._list.required.append(entry)
             return
@@ -111,8 +142,6 @@ class _Lister:
     def _add_source(self, source: Source) -> None:
         relay, sets, first, published = self._relay, self._sets, source.need.broker, source.need.pattern
         assert published is not None
-        for bound in self._prohibitions.binding(source):
-            self._list.required.append(self._keyed(bound, f"{bound.topic.name} from {source.need.name}"))
         for sink in self._ends.sinks_along(first, prefix_of(published)):
             subscribed = self._ends.filter_at(sink, first)
             if not (sink.takes(source) and sets.overlap(published, subscribed)):
@@ -122,7 +151,7 @@ class _Lister:
             if not publishers:
                 continue
             common = _delivery(source, sink, publishers, sink.subscribers).within(relay, sets, sink.need)
-            for allowed in self._prohibitions.allowed(common, source.need.entry, subscribed):
+            for allowed in self._allowed.parts_of(common):
                 if sets.covers(subscribed, published):
                     self._add_deliveries([allowed], [], source, sink)
                 else:
@@ -139,7 +168,7 @@ class _Lister:
             rest = _delivery(source, sink, publishers, subscribers).narrowed(self._relay, self._sets, unmatched)
             if rest is None:
                 continue
-            for allowed in self._prohibitions.allowed(rest, source.need.entry, None):
+            for allowed in self._allowed.parts_of(rest):
                 self._add_deliveries(*self._arriving.divided(allowed, is_renamed=True), source, sink)
 
     def _add_deliveries(

@@ -5,7 +5,7 @@
 
 also keeps ``recipes/cake`` of ``york`` from ``cloud``. A wider subscription at ``cloud``, such as ``#``, then does not
 require that topic. There are two exceptions: another entry lists both ``york`` and ``cloud``, or ``cloud`` has a
-subscription within ``recipes/#``. Neither applies to ``leeds``.
+subscription within ``recipes/#``. Neither applies to ``leeds``. `allowed` removes the forbidden deliveries.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from momlint.analysers.bridged.lowering.ends import Ends, Sink, Source
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
-from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.model.topology.resolved import UNLISTED, Topic
 
 
@@ -45,42 +45,6 @@ class Prohibitions:
             bound = entry._replace(publishers=publishers, subscribers=(), writers=())
             bound = bound.within(relay, self._sets, source.need)
             yield from self._with_exceptions(bound, source, entry.published(relay, first))
-
-    def allowed(self, delivery: Requirement, source: str | None, subscribed: Pattern | None) -> Iterator[Requirement]:
-        """Yield the parts of a shared delivery that no ``never`` forbids.
-
-        `source` is the key of the publishers' entry, or None for ``publications``. `subscribed` is the subscribers'
-        filter as the publishers call it, or None if it matches the topics only under another name.
-        """
-        relay, first = self._relay, delivery.publishers[0]
-        entries = []
-        for entry in self._overlapping(delivery.published(relay, first), first):
-            if any(subscriber.broker in entry.never for subscriber in delivery.subscribers):
-                entries.append(entry)
-        if not entries:
-            yield delivery
-            return
-        binds_all = []
-        for entry in entries:
-            is_exception = subscribed is not None and self._sets.covers(entry.published(relay, first), subscribed)
-            binds_all.append(self._is_shared(entry.topic, source) and not is_exception)
-        publishers_by_entries: dict[tuple[int, ...], list[int]] = defaultdict(list)
-        for publisher in delivery.publishers:
-            binding = []
-            for number, entry in enumerate(entries):
-                if binds_all[number] or publisher in self._publishers[entry.topic.name]:
-                    binding.append(number)
-            publishers_by_entries[tuple(binding)].append(publisher)
-        for numbers, publishers in publishers_by_entries.items():
-            subscribers_by_filters: dict[tuple[Pattern, ...], list[Subscriber]] = defaultdict(list)
-            for subscriber in delivery.subscribers:
-                forbidding = (entries[number] for number in numbers if subscriber.broker in entries[number].never)
-                filters = tuple(entry.published(relay, publishers[0]) for entry in forbidding)
-                subscribers_by_filters[filters].append(subscriber)
-            for filters, subscribers in subscribers_by_filters.items():
-                part = delivery._replace(publishers=tuple(publishers), subscribers=tuple(subscribers))
-                if allowed := part.narrowed(relay, self._sets, Constrained((), tuple(map(whole, filters)))):
-                    yield allowed
 
     @cached_property
     def _publishers(self) -> dict[str, frozenset[int]]:
@@ -116,7 +80,8 @@ class Prohibitions:
         for publisher in bound.publishers:
             asking = []
             for number, sink in enumerate(sinks):
-                if is_narrow[number] or (sink.entry is not None and publisher in self._publishers[sink.entry.name]):
+                is_listed = sink.entry is not None and publisher in self._publishers[sink.entry.name]
+                if is_narrow[number] or (is_listed and not sink.is_replaced):
                     asking.append(number)
             publishers_by_sinks[tuple(asking)].append(publisher)
         for numbers, publishers in publishers_by_sinks.items():

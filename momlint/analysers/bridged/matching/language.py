@@ -33,6 +33,8 @@ class Language:
         self.dollars = dollars
         self.separator = SEPARATORS[syntax]
         self.glued = glued or syntax == "kafka"
+        #: NATS and JMS names have no empty levels.
+        self.has_empty_levels = syntax not in ("nats", "jms")
 
     def tokens(self, topic: str, syntax: Syntax | None = None) -> Tokens:
         """Split a topic or prefix into tokens.
@@ -64,7 +66,7 @@ class Language:
 
     def filter(self, text: str, syntax: Syntax | None = None) -> Pattern:
         """Compile a filter into a pattern. `syntax` overrides the topology's syntax."""
-        return _pattern(syntax or self.syntax, self.separator, self.glued, text)
+        return _pattern(syntax or self.syntax, self.separator, self.glued, self.has_empty_levels, text)
 
     def topic(self, text: str) -> Pattern:
         """Return the pattern that matches only the topic `text`."""
@@ -88,7 +90,7 @@ class SearchLanguage(Language):
 
 
 @lru_cache(maxsize=100_000)
-def _pattern(syntax: Syntax, separator: str, glued: bool, text: str) -> Pattern:
+def _pattern(syntax: Syntax, separator: str, glued: bool, has_empty_levels: bool, text: str) -> Pattern:
     """Compile a filter that is written in `syntax`, for a topology whose levels end with `separator`."""
     if syntax == "kafka":
         if (expression := expression_in(text)) is not None:
@@ -122,8 +124,8 @@ def _pattern(syntax: Syntax, separator: str, glued: bool, text: str) -> Pattern:
                 items.append(Item("rest"))
             elif syntax == "amqp" and glued:
                 items += _words_by_characters(separator, first=number == 0, last=last)
-            elif syntax == "amqp":
-                items.append(Item("rest"))
+            elif syntax == "amqp" or (syntax == "nats" and glued and number and has_empty_levels):
+                items.append(Item("rest"))  # In NATS, the separator has begun the one level that `>` needs.
             elif syntax == "jms" and number:
                 # In ActiveMQ, `a.>` matches `a` and everything below it.
                 ends.add(len(items) - 1 if glued else len(items))

@@ -221,6 +221,8 @@ class TopicSets:
 
     def _search(self, topics: Constrained) -> Tokens | None:
         """Search the product automaton breadth first. The first `inside` automata must accept, and no others."""
+        if self.language.glued and not self.language.has_empty_levels:
+            topics = Constrained(topics.inside, (*topics.outside, *_with_empty_level(self.language.separator)))
         prefix = max(map(beginning, topics.inside), key=len, default=())
         if prefix and "" not in prefix and self.contains(topics, prefix):
             return prefix
@@ -301,8 +303,8 @@ class TopicSets:
         for constraint in constraints:
             named.update(_named(constraint.pattern))
             named.update(dict.fromkeys(constraint.strip))
-        if self.language.syntax in ("nats", "jms"):
-            named.pop("", None)  # NATS and JMS names have no empty levels
+        if not self.language.has_empty_levels:
+            named.pop("", None)
         fresh = self._fresh(named)
         separator = {self.language.separator: None} if self.language.glued else {}
         if self.language.dollars:
@@ -316,6 +318,14 @@ class TopicSets:
     def _fresh(self, named: dict[str, None]) -> str:
         candidates = iter(f"xyzuvw{ALPHABET}~\0") if self.language.glued else _words()
         return next(word for word in candidates if word not in named)
+
+
+@lru_cache
+def _with_empty_level(separator: str) -> tuple[Constraint, ...]:
+    """Return the constraints for an empty first, inner or last level, if tokens are characters."""
+    boundary, rest = Item("is", separator), Item("rest")
+    shapes = (boundary, rest), (rest, boundary, boundary, rest), (rest, boundary)
+    return tuple(whole(Pattern(items, frozenset({len(items)}))) for items in shapes)
 
 
 def _together(automata: list[_Automaton], inside: int, state: list[tuple[int, int]], token: str) -> _State | None:

@@ -26,15 +26,17 @@ def is_glued(topology: Topology) -> bool:
 
 
 def has_dollar_topics(topology: Topology) -> bool:
-    """Return whether an MQTT topology mentions topics that start with ``$``, which leading wildcards do not match."""
-    if topology.syntax != "mqtt":
-        return False
+    """Return whether a topology has MQTT filters, and mentions a topic that their leading wildcards do not match.
+
+    Such a topic starts with ``$``. Brokers reserve these topics, so the clients of other topologies publish none.
+    """
     entries = [entry for link in topology.links for entry in link.filters or ()]
+    interests = (*(topology.subscriptions or ()), *(topology.publications or ()))
+    syntaxes = {topology.syntax} | {entry.syntax for entry in entries} | {interest.syntax for interest in interests}
+    if "mqtt" not in syntaxes:
+        return False
     filters = [*{entry.filter for entry in entries}, *{entry.to or "" for entry in entries}]
-    filters += [
-        unshared(interest.filter, topology.syntax)
-        for interest in (*(topology.subscriptions or ()), *(topology.publications or ()))
-    ]
+    filters += [unshared(interest.filter, interest.syntax or topology.syntax) for interest in interests]
     filters += [text for topic in topology.topics for text in (topic.filter, topic.arrives_as or "")]
     return any(text.startswith("$") for text in filters)
 

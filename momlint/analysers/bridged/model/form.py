@@ -322,7 +322,10 @@ class Relay:
 
     @cached_property
     def _has_only_local_subscriptions(self) -> bool:
-        return bool(self.wanted) and all(need.local for need in self.wanted)
+        if not (self.wanted and all(need.local for need in self.wanted)):
+            return False
+        # A failure removes the subscribers of an entry from `wanted`, but they are still declared.
+        return not any(topic.subscribers or topic.queues for topic in _declared_topics(self.topology))
 
     @cached_property
     def asks(self) -> bool:
