@@ -35,6 +35,11 @@ class FleetServices(NamedTuple):
     tables: Tables | None = None
 
 
+def _may_be_hidden(draft: Draft) -> bool:
+    """Return False, because a caller without a report cannot know that a finding fails the run."""
+    return False
+
+
 @dataclass(frozen=True, slots=True)
 class Request:
     """The options for one analysis.
@@ -52,6 +57,8 @@ class Request:
     - `protocol`: whether to check the recovery protocol.
     - `only_delivery`: if set, the caller needs only the undelivered messages, in normal operation and in these colours.
     - `only_keys`: if set, the caller needs only the states of these entries of ``topics``. Others may stay unchecked.
+    - `has_input_error`: whether an error in the topology file already fails the run.
+    - `fails_run`: returns whether a finding certainly fails the run. The solver then confirms only what is quick.
     """
 
     selects: Callable[[str], bool]
@@ -67,6 +74,8 @@ class Request:
     protocol: bool = False
     only_delivery: tuple[str, ...] | None = None
     only_keys: frozenset[str] | None = None
+    has_input_error: bool = False
+    fails_run: Callable[[Draft], bool] = _may_be_hidden
 
 
 @dataclass(slots=True)
@@ -74,7 +83,8 @@ class Outcome:
     """The results of an analysis, apart from its ordinary findings.
 
     `verdicts` holds MOM901 and MOM902. `summary` and `proof` are added to the report's totals. `certificates` holds
-    certificate records, and `uncertified` explains any that are missing.
+    certificate records, and `uncertified` explains any that are missing. `is_stopped` says that an input error has
+    ended the analysis before its search.
     """
 
     summary: Summary
@@ -83,6 +93,7 @@ class Outcome:
     sections: list[ReportSection] = field(default_factory=list)
     certificates: list[str] = field(default_factory=list)
     uncertified: list[str] = field(default_factory=list)
+    is_stopped: bool = False
 
 
 def is_new(what: str, place: Place, first: Place | None, drafts: list[Draft]) -> bool:

@@ -438,6 +438,8 @@ class CheckedRequirement(NamedTuple):
     clients: tuple[RequiredClient, ...] = ()
     #: The topic or filter, if `topic` is only a label.
     stated_filter: str | None = None
+    #: The code, file and line of the input error that is the reason for `unchecked`.
+    input_error: tuple[str, str, int] | None = None
 
     @property
     def id(self) -> RequirementId:

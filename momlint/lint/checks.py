@@ -11,13 +11,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import selector_of
-from momlint.analysers.interface import Analysis, FleetServices, Outcome
+from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.registry import analysers_of
 from momlint.base.clock import listening
 from momlint.base.errors import InternalError, ReplayError
 from momlint.base.nouns import BROKER, Noun
 from momlint.findings import (
     Draft,
+    Finding,
     Proof,
     Related,
     RelatedDraft,
@@ -27,10 +28,12 @@ from momlint.findings import (
 )
 from momlint.findings.verdict import Property
 from momlint.lint.assumptions import assumed_for_delivery
+from momlint.lint.errors import ReportedErrors
 from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle
 from momlint.lint.results import FileResult, TopologyFindings, add_counts, add_problem, add_proof, make_finding
 from momlint.lint.selection import FindingFilter, collect_suppressions
+from momlint.lint.verdict import citation
 
 if TYPE_CHECKING:
     from momlint.model.network.network import Network
@@ -49,6 +52,7 @@ def run_checks(
     collect_suppressions(result, source, options)
     for problem in source.problems:
         add_problem(result, problem, source.file, options)
+    of_source = [*result.findings]
     if opened.wanted:  # The caller fetches the recovery tables and checks the input again.
         return result
     for loaded in opened.topologies:
@@ -69,7 +73,16 @@ def run_checks(
             add_proof(result.proof, _counted_nodes(loaded.topology))
             topics = loaded.topology.topics
             result.matched_rules += [policy.code for policy in options.policies if policy.speaks_of(topics)]
-            _check_topology(result, loaded, network, options, services, only_delivery)
+            errors = ReportedErrors(loaded, options, result.suppressions)
+            request = replace(
+                options.request(services.spread, only_delivery),
+                has_input_error=errors.first_of_input([*of_source, *result.findings[first_finding:]]) is not None,
+                fails_run=errors.includes_draft,
+            )
+            _check_topology(result, loaded, network, options, request)
+            # The analysers find further input errors, in specifications and in the network of a product.
+            if error := errors.first_of_input([*of_source, *result.findings[first_finding:]]):
+                _leave_unchecked(result.proof, first_requirement, error)
         elif options.certificate_folder is not None and (opened.deployment is None or loaded.index in opened.joined):
             result.uncertified.append(f"{source.file}: there is no topology to certify")
         findings, requirements = result.findings[first_finding:], result.proof.requirements[first_requirement:]
@@ -77,6 +90,14 @@ def run_checks(
         del result.findings[first_finding:]
     _add_client_claims(result.proof, opened)
     return result
+
+
+def _leave_unchecked(proof: Proof, first_requirement: int, error: Finding) -> None:
+    """Record that an input error has made the results of the latest topology's requirements a guess."""
+    evidence = error.code, error.file, error.span.start.line
+    latest = proof.requirements[first_requirement:]
+    unchecked = (entry._replace(unchecked=citation(error), input_error=evidence) for entry in latest)
+    proof.requirements = (*proof.requirements[:first_requirement], *unchecked)
 
 
 def _add_network_claims(proof: Proof, network: Network, topology: Topology | None) -> None:
@@ -118,18 +139,13 @@ def _counted_nodes(topology: Topology) -> Proof:
 
 
 def _check_topology(
-    result: FileResult,
-    loaded: LoadedTopology,
-    network: Network | None,
-    options: Options,
-    services: FleetServices,
-    only_delivery: tuple[str, ...] | None,
+    result: FileResult, loaded: LoadedTopology, network: Network | None, options: Options, request: Request
 ) -> None:
     analysers = analysers_of(loaded)
     if not analysers:
         raise InternalError("no analyser accepts this topology")
     _add_empty_requirements(result, loaded, options)
-    request, content = options.request(services.spread, only_delivery), loaded.content
+    content = loaded.content
     with listening():
         for analyser in analysers:
             outcome = _add_analysis(result, loaded, analyser.analyse(loaded, request), options)
@@ -164,6 +180,7 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
     outcome.proof.gaps = tuple(map(names.in_finding, outcome.proof.gaps))
     for draft in outcome.verdicts:
         _add_draft(result, loaded, draft, options)
+    result.is_stopped |= outcome.is_stopped
     result.sections += outcome.sections
     result.certificates += outcome.certificates
     result.uncertified += outcome.uncertified

@@ -14,6 +14,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from momlint.analysers.interface import FleetServices
+from momlint.analysers.stopping import size_of
 from momlint.base.errors import UsageError
 from momlint.base.faults import FaultTrait, fault_of, traits_in
 from momlint.base.phrasing import fields_of, phrase, reason_of
@@ -42,6 +43,9 @@ _MAX_CHARACTERS = 1_500_000
 _CHARACTERS_PER_GENERATED_TEXT = 3_000
 #: An input with more characters or more generated texts than this is not searched.
 _MAX_SIZE, _MAX_GENERATED_TEXTS = 750_000, 1_200
+#: The trials of a topology file check at most this many brokers, links and topics in all. Selectors make many of few
+#: characters.
+_MAX_ELEMENTS = 2_000
 #: An input that is searched is allowed at least this many trials. The first trial checks it without an edit.
 _MIN_TRIALS = 3
 #: After `_MIN_TRIALS`, no trial starts once the earlier trials have spent this many steps on searching for causes.
@@ -66,26 +70,35 @@ Route: TypeAlias = tuple[object, str | None]
 
 
 class EditedInput:
-    """The input after an edit. Most edits deliver nothing, so the whole check runs only on demand."""
+    """The input after an edit. Most edits deliver nothing, so the whole check runs only on demand.
 
-    def __init__(self, opened: Opened, options: Options) -> None:
+    `checked` is the result of that check, if the caller has it.
+    """
+
+    def __init__(self, opened: Opened, options: Options, checked: FileResult | None = None) -> None:
         self.opened = opened
         self._options = options
+        self._checked = checked
         #: The undelivered routes of each failure scenario, or None if the check of delivery is undecided.
         self._undelivered_in: dict[str | None, frozenset[Route] | None] = {}
 
-    def delivers(self, route: Route) -> bool:
-        """Return whether no finding reports a route. The full check runs only if the check of delivery passes."""
+    def delivers(self, route: Route, keys: frozenset[str] | None = None) -> bool:
+        """Return whether no finding reports a route. The full check runs only if the check of delivery passes.
+
+        `keys` names the entries of ``topics`` that require the route. The check of delivery then skips the others, and
+        runs only for the first route of each scenario.
+        """
         _, colour = route
         if colour not in self._undelivered_in:
-            result = check_variant(self.opened, self._options, FleetServices(), () if colour is None else (colour,))
+            options = self._options if keys is None else replace(self._options, only_keys=keys)
+            result = check_variant(self.opened, options, FleetServices(), () if colour is None else (colour,))
             self._undelivered_in[colour] = None if result.summary.undecided else _undelivered(result.findings)
         undelivered = self._undelivered_in[colour]
         return undelivered is not None and route not in undelivered and route not in self.undelivered
 
     @cached_property
     def _result(self) -> FileResult:
-        return check_variant(self.opened, self._options, FleetServices())
+        return self._checked or check_variant(self.opened, self._options, FleetServices())
 
     @property
     def exempt_routes(self) -> int:
@@ -155,11 +168,18 @@ class CorrectionSearchResult(NamedTuple):
 class Corrector:
     """Searches one input for corrections. All searches share their trials. `effort` multiplies their budget.
 
-    `more_texts` has the lines of further files that an edit may change, such as an ACL.
+    `more_texts` has the lines of further files that an edit may change, such as an ACL. `checked` is the result of
+    the input without an edit, which spares a topology file a second check.
     """
 
     def __init__(
-        self, opened: Opened, options: Options, *, effort: int = 1, more_texts: Mapping[str, Sequence[str]] = {}
+        self,
+        opened: Opened,
+        options: Options,
+        *,
+        effort: int = 1,
+        more_texts: Mapping[str, Sequence[str]] = {},
+        checked: FileResult | None = None,
     ) -> None:
         self._opened = opened
         # A disabled rule must not make an edit look safe.
@@ -173,16 +193,22 @@ class Corrector:
         size = sum(len(line) + 1 for lines in self._texts.values() for line in lines)
         size_per_text = _CHARACTERS_PER_GENERATED_TEXT + min(size, _CHARACTERS_PER_GENERATED_TEXT)
         affordable = effort * _MAX_CHARACTERS // (size + len(opened.origins) * size_per_text + 1)
+        #: Whether a trial without an edit would only repeat the check.
+        self._is_topology_file = opened.deployment is None and not opened.origins
+        if self._is_topology_file:
+            elements = sum(size_of(loaded.topology) for loaded in opened.topologies if loaded.topology is not None)
+            affordable = min(affordable, effort * _MAX_ELEMENTS // (elements + 1))
         # Each trial would start Helm or Kustomize again.
         is_searched = not opened.is_rendered and size <= _MAX_SIZE and len(opened.origins) <= _MAX_GENERATED_TEXTS
         self._limit = min(_MAX_TRIALS, max(_MIN_TRIALS, affordable)) if is_searched else 0
         self._trials: dict[NearMiss | None, EditedInput | None] = {}
         self._last_step = steps_so_far() + effort * _MAX_STEPS
-        #: Whether a trial without an edit would only repeat the check.
-        self._is_topology_file = opened.deployment is None and not opened.origins
+        #: The corrections of an earlier finding, if they leave no route undelivered.
+        self._complete: CorrectionSearchResult | None = None
         if affordable < _MIN_TRIALS or self._is_topology_file:
             # Reading the input again would take as long as a trial.
-            self._trials[None] = EditedInput(opened, self._options)
+            has_all_findings = self._is_topology_file and not options.select
+            self._trials[None] = EditedInput(opened, self._options, checked if has_all_findings else None)
 
     @cached_property
     def required(self) -> set[Line]:
@@ -229,6 +255,8 @@ class Corrector:
             return CorrectionSearchResult()
         if finding.data.get("conditional"):
             return CorrectionSearchResult()  # An edit that removes a choice takes messages from another destination.
+        if self._complete is not None:
+            return self._complete
         reported = [(finding.file, finding.span), *((at.file, at.span) for at in finding.related)]
         places = [real_location(self._opened, *place) for place in reported]
         required_name = fields_of(finding.phrase)["filter"] if finding.reason == "not-arriving-as" else ""
@@ -241,7 +269,13 @@ class Corrector:
         route = next(_routes(finding))
         at_limit = reason_of(fields_of(finding.phrase).get("why", "")) == "hop-limit-reached"
         is_checked = self._is_topology_file and bool(finding.undelivered)
-        return self.search(clues, lambda trial: trial.delivers(route), at_limit=at_limit, is_checked=is_checked)
+        keys = None
+        if self._limit <= _MIN_TRIALS and finding.concerns:
+            keys = frozenset(key for _, _, key in finding.concerns)
+        result = self.search(clues, lambda trial: trial.delivers(route, keys), at_limit=at_limit, is_checked=is_checked)
+        if self._is_topology_file and result.corrections and not any(_cost(result.corrections[0])):
+            self._complete = result
+        return result
 
     def search(
         self, clues: Clues, delivers: Callable[[EditedInput], bool], *, at_limit: bool = False, is_checked: bool = False
@@ -344,7 +378,7 @@ def _cost(correction: Correction) -> tuple[bool, bool, int]:
 
 def lead_to_corrections(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
     """Move each MOM803 finding to the smallest edit that delivers its message. Its location becomes its anchor."""
-    corrector = Corrector(opened, options)
+    corrector = Corrector(opened, options, checked=replace(result, findings=[*result.findings]))
     for index, finding in enumerate(result.findings):
         if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
             continue

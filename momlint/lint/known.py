@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from functools import partial
 
 from momlint.compat.addresses import credentials_in
@@ -21,15 +21,22 @@ from momlint.lint.results import FormerNames
 
 
 def apply_baseline(
-    report: Report, findings: Sequence[Finding], baseline: Baseline, names: Mapping[str, FormerNames]
+    report: Report,
+    findings: Sequence[Finding],
+    baseline: Baseline,
+    names: Mapping[str, FormerNames],
+    unsearched: Set[str],
 ) -> None:
-    """Add sorted `findings` to the report as known or new. `names` holds the former broker names of each file."""
+    """Add sorted `findings` to the report as known or new.
+
+    `names` holds the former broker names of each file. No entry for one of the `unsearched` files counts as outdated.
+    """
     matcher = _Matcher(report, baseline, names)
     new = list(findings)
     for keys in (matcher.own_keys, matcher.former_keys, matcher.keys_with_other_examples):
         new = [finding for finding in new if not matcher.take(finding, keys)]
     report.findings += matcher.without_replicas(new)
-    checked = baseline.named(report.sources)
+    checked = baseline.named(report.sources.keys() - unsearched)
     report.outdated = sum(count for (file, _, _), count in matcher.left.items() if file in checked)
 
 

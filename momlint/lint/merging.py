@@ -76,9 +76,9 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.idle_rules = [
         policy.code for policy in options.policies if options.selects(policy.code) and policy.code not in matched_rules
     ]
-    kept = sorted(
-        apply_suppressions(findings, FindingFilter(options, suppressions)), key=lambda finding: finding.sort_key
-    )
+    unsearched = {file for result in checked if result.is_stopped for file in result.sources}
+    kept = apply_suppressions(findings, FindingFilter(options, suppressions), unsearched)
+    kept.sort(key=lambda finding: finding.sort_key)
     if options.severities:
         kept = [with_severity(finding, options.severities) for finding in kept]
     report.summary.files += len(inputs)
@@ -87,7 +87,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     if options.baseline.known:
         from momlint.lint.known import apply_baseline
 
-        apply_baseline(report, kept, options.baseline, names)
+        apply_baseline(report, kept, options.baseline, names, unsearched)
     else:
         report.findings += kept
     report.findings = without_hidden_causes(report.findings, options.select)

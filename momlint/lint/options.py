@@ -79,6 +79,8 @@ class Options:
     gitignore: bool = True
     #: Whether MOM803 searches for the line to change; see `momlint.lint.corrections`.
     finds_corrections: bool = True
+    #: Whether an error may shorten the search; see `momlint.lint.errors`.
+    stops_early: bool = True
     #: The packaging that was read from standard input, by the file name that stands for it.
     piped: Mapping[str, bytes] = field(default_factory=dict)
     #: As in `Workspace`.

@@ -96,6 +96,8 @@ class FileResult:
     main_files: tuple[str, ...] = ()
     #: Whether the analysers found a loop or a duplicate, even if a pass has withdrawn it.
     had_extra_copies: bool = False
+    #: Whether an input error has ended the check of a topology before its search.
+    is_stopped: bool = False
     #: These are as in `momlint.findings.verdict.DeploymentState`.
     values: tuple[str, ...] = ()
     guesses: tuple[tuple[str, str], ...] = ()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -80,22 +80,19 @@ def collect_suppressions(result: FileResult, source: Source, options: Options) -
         result.suppressions[source.file] = list(comments.values())
 
 
-def apply_suppressions(findings: set[Finding], selection: FindingFilter) -> list[Finding]:
-    """Remove suppressed findings, and report unused suppression comments."""
+def apply_suppressions(findings: set[Finding], selection: FindingFilter, unsearched: Set[str]) -> list[Finding]:
+    """Remove suppressed findings, and report unused suppression comments outside the `unsearched` files."""
     options = selection.options
     used: set[tuple[str, Span, str]] = set()
     kept: list[Finding] = []
     for finding in findings:
-        comments = [
-            comment
-            for location in ((finding.file, finding.span), finding.stable_location)
-            for selector in _selectors(finding)
-            for comment in selection.silenced_by(*location, selector)
-        ]
-        used.update(comments)
-        if not comments and not _is_ignored_by_settings(finding, options):
+        if is_kept(finding, selection):
             kept.append(finding)
+        else:
+            used.update(_comments_on(finding, selection))
     for file, file_comments in selection.suppressions.items():
+        if file in unsearched:
+            continue
         for codes, span in dict.fromkeys(entry[1:] for entry in file_comments):
             unused_codes = [code for code in codes if (file, span, code) not in used and _could_match(code, options)]
             if (unused_codes or not codes) and options.selects_in(file, "MOM109"):
@@ -104,7 +101,21 @@ def apply_suppressions(findings: set[Finding], selection: FindingFilter) -> list
     return kept
 
 
-def _selectors(finding: Finding) -> list[str]:
+def is_kept(finding: Finding, selection: FindingFilter) -> bool:
+    """Return whether neither a comment nor the settings remove a finding, under its present or its former code."""
+    return not _comments_on(finding, selection) and not _is_ignored_by_settings(finding, selection.options)
+
+
+def _comments_on(finding: Finding, selection: FindingFilter) -> list[tuple[str, Span, str]]:
+    return [
+        comment
+        for location in ((finding.file, finding.span), finding.stable_location)
+        for selector in selectors_of(finding)
+        for comment in selection.silenced_by(*location, selector)
+    ]
+
+
+def selectors_of(finding: Finding) -> list[str]:
     """Return the selector of a finding, and then the code that it had in an earlier release, if that differs."""
     former = replaced_code(finding.phrase)
     return [selector_of(finding), former] if former else [selector_of(finding)]
@@ -119,7 +130,7 @@ def _is_ignored_by_settings(finding: Finding, options: Options) -> bool:
         return False
     if replaced_code(finding.phrase) in options.ignore and finding.code not in options.select:
         return True
-    return any(options.ignores_in(finding.stable_location[0], selector) for selector in _selectors(finding))
+    return any(options.ignores_in(finding.stable_location[0], selector) for selector in selectors_of(finding))
 
 
 def without_hidden_causes(findings: Sequence[Finding], select: Sequence[str]) -> list[Finding]:
@@ -181,7 +192,7 @@ def apply_ignores(result: FileResult, loaded: LoadedTopology, skipped: Sequence[
         lines = result.sources.get(path, ())[span.start.line - 1 : span.end.line]
         text = "\n".join([finding.message, *(form for _, form in wordings(finding.code, finding.phrase)), *lines])
         return any(
-            any(covers(code, selector) for selector in _selectors(finding))
+            any(covers(code, selector) for selector in selectors_of(finding))
             and (file is None or os.path.normpath(path) == file)
             and (about in text if about is not None else not is_own)
             for code, file, about in entries
@@ -234,7 +245,7 @@ def with_severity(finding: Finding, severities: Sequence[tuple[str, str]]) -> Fi
     """Apply the configured severity to a finding. MOM901 and MOM902 keep theirs."""
     if finding.code in NEVER:
         return finding
-    for selector in _selectors(finding):
+    for selector in selectors_of(finding):
         if fitting := [(len(prefix), severity) for prefix, severity in severities if selector.startswith(prefix)]:
             return replace(finding, severity=Severity(max(fitting)[1]))
     return finding

@@ -131,15 +131,18 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
 
     for entry in proof.requirements:
         refuting = [finding for finding in about[entry.id] if finding.meaning.refutes & REQUIRED]
-        if entry.violated and summary.complete and not refuting:
+        is_violated = bool(entry.violated) and summary.complete and entry.input_error is None
+        if is_violated and not refuting:
             # One finding stands for all the requirements that have the same cause.
             refuting = [finding for code in sorted(entry.violated) for finding in by_code[code]]
         doubting = [finding for finding in (*about[entry.id], *general) if _may_affect(finding, entry)]
         is_cut = summary.complete and any(finding.meaning.fails_unless_accepted for finding in about[entry.id])
         if (entry.undecided or entry.unchecked or not summary.complete) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
-        if refuting or (entry.violated and summary.complete):
+        if refuting or is_violated:
             state, reason, evidence = State.FAILS, _reason(refuting, by_code), _evidence(refuting)
+        elif entry.input_error is not None:
+            state, reason, evidence = State.UNCHECKED, entry.unchecked, (Evidence(*entry.input_error),)
         elif doubting:
             state, reason, evidence = _state_of_doubts(doubting), _reason(doubting, by_code), _evidence(doubting)
         elif entry.undecided:
@@ -303,12 +306,13 @@ def _reported_status(status: Status, reported: Sequence[Finding], *, fails_on_wa
 
 
 def why_uncertifiable(requirements: Iterable[RequirementState]) -> str:
-    """Describe the first requirement that fails or is in doubt. Return an empty string if there is none."""
+    """Describe the first requirement that a finding keeps from holding. Return an empty string if there is none."""
+    outcomes = {State.FAILS: "fails", State.DOUBTED: "is in doubt", State.UNCHECKED: "was not checked"}
     for entry in requirements:
         is_acceptable = bool(entry.findings) and all(evidence.is_acceptable for evidence in entry.findings)
-        if entry.state in (State.FAILS, State.DOUBTED) and not is_acceptable:
-            outcome = "fails" if entry.state is State.FAILS else "is in doubt"
-            return f"{entry.file}:{entry.line}: the requirement `{entry.topic}` {outcome}: {entry.reason}"
+        has_no_check = entry.state is State.UNCHECKED and not entry.findings
+        if entry.state in outcomes and not (is_acceptable or has_no_check):
+            return f"{entry.file}:{entry.line}: the requirement `{entry.topic}` {outcomes[entry.state]}: {entry.reason}"
     return ""
 
 

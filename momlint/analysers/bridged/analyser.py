@@ -21,6 +21,7 @@ from momlint.analysers.bridged.requirement_keys import skipped_keys
 from momlint.analysers.bridged.unanswered import unanswered
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
+from momlint.analysers.stopping import stopped_analysis
 from momlint.base.clock import with_timer_paused
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -60,7 +61,9 @@ class BridgedAnalyser:
 
     def analyse(self, loaded: LoadedTopology, request: Request) -> Analysis:
         """Return an analysis of the topology. Its queries run when the findings are requested."""
-        return _BridgedAnalysis(loaded, request)
+        from momlint.analysers.bridged.loops.leaf_nodes import refused_cycles
+
+        return stopped_analysis(loaded, request, partial(refused_cycles, loaded)) or _BridgedAnalysis(loaded, request)
 
 
 def check_only_requirements(loaded: LoadedTopology, request: Request) -> tuple[CheckedRequirement, ...]:
@@ -402,7 +405,7 @@ class _BridgedAnalysis:
         failures = Failures(outcomes, self.verdict, reported, looping, duplicating, topology=index, ledger=self.ledger)
         if self.topology.has_address_choices:
             self.ask(phrase("address-choice-check"), failures.picks)
-        for subject, check in failures.checks(self.request.spread):
+        for subject, check in failures.checks(self.request.spread, self.request.fails_run):
             self.ask(subject, check, lambda: failures.open_keys)
         self.ask(phrase("standby-check"), failures.single_moves)
         self.undecided[:] = dict.fromkeys(self.undecided)
@@ -478,6 +481,8 @@ class _BridgedAnalysis:
 
     def selected(self, drafts: list[Draft]) -> Iterator[Draft]:
         """Yield findings with their examples marked. Keep those of disabled rules, because they affect the verdict."""
+        if self.outcomes is not None and any(map(self.request.fails_run, drafts)):
+            self.outcomes.limit_confirmations()
         is_reduced = self.outcomes and (self.outcomes.reduction or self.outcomes.classes.merges)
         if self._with_clients:
             drafts = self._about_clients(drafts)

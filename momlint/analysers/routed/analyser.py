@@ -19,6 +19,7 @@ from momlint.analysers.interface import Analysis, FleetServices, Outcome, Reques
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
+from momlint.analysers.stopping import stopped_analysis
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -65,6 +66,8 @@ def read_tables(loaded: LoadedTopology, services: FleetServices) -> str | None:
 
 def analyse(loaded: LoadedTopology, request: Request) -> Analysis:
     """Build the routing model and return its analysis, without running any query yet."""
+    if (stopped := stopped_analysis(loaded, request)) is not None:
+        return stopped
     announce_step("building the routing tables")
     try:
         analysis = limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(loaded, request))
@@ -119,6 +122,7 @@ class RoutedAnalysis:
         self.loaded = loaded
         self.request = request
         self._ledger = Ledger()
+        self._has_failed = request.has_input_error
         self._exempt_routes = 0
         self._slowest_ms = 0.0
         self._assumed: dict[str, int] = {}
@@ -172,6 +176,7 @@ class RoutedAnalysis:
             run = self._run_unrelated if name.family == "spec" else self._run
             drafts = run(name.code, name.check("momlint.analysers.routed.checks"))
             record_findings(self._ledger, drafts)
+            self._has_failed = self._has_failed or any(map(self.request.fails_run, drafts))
             if not drafts:
                 self._silent.add(name.code)
             about_budgets += drafts if name.family == "budget" else ()
@@ -290,7 +295,7 @@ class RoutedAnalysis:
         # An undecided query or rule might hide a violation of `tolerate`.
         meets_tolerance = checked and not ask.undecided and context.meets_tolerance(silent)
         announce_step("confirming the results")
-        ask.settle()
+        ask.settle(has_failed=self._has_failed)
         confirm_delivery(context, self._silent)
         requirements = self._checked_requirements()
         bounds = self._record_protocol_check()

@@ -26,6 +26,7 @@ from momlint.analysers.routed.requests import (
     Specification,
     joined,
 )
+from momlint.analysers.solving.limits import QUICK_RLIMIT, QUICK_STEPS, StepBudget
 from momlint.base.clock import cpu_seconds, limited
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted, add_credit
@@ -143,6 +144,8 @@ class QueryRunner:
     #: The `cpu_seconds` at which the cross-checks must end.
     _deadline: float = 0.0
     _graph_gave_up: bool = False
+    #: The steps that are left for the cross-checks of a run that has failed.
+    _budget: StepBudget | None = None
 
     def __call__(self, overlay: Overlay, question: RoutingQuery, subject: str) -> Verdict:
         """Decide a delivery or connectivity query. `subject` describes the query in reports."""
@@ -288,11 +291,14 @@ class QueryRunner:
         if self.engine == "auto":
             self.unconfirmed.append(request.subject)
 
-    def settle(self) -> None:
+    def settle(self, *, has_failed: bool = False) -> None:
         """Run the queued cross-checks. They share one time limit, and the original answer stands if it expires.
 
+        If a finding `has_failed` the run, ``auto`` also gives them only `QUICK_STEPS`, and no workers.
         Delivery queries about disjoint pairs are merged, because solver start-up dominates small queries.
         """
+        if has_failed and self.engine == "auto":
+            self._budget = StepBudget(QUICK_STEPS)
         self._drop_implied()
         waiting, self._waiting = self._waiting, []
         self._deadline = cpu_seconds() + (self.timeout or QUESTION_SECONDS)
@@ -350,6 +356,8 @@ class QueryRunner:
         seconds = max(min(seconds, self._deadline - cpu_seconds()), 0)
         engine = self._smt(seconds, self._witnesses() if self.engine == "auto" else None)
         self.engines_used.add(engine.name)
+        if self._budget is not None and self._budget.left < 0:
+            return _SecondAnswer(QueryUndecided(phrase("search-too-large")), Credit())
         by_witness = Credit((engine.name,), SolverCheck.WITNESS).trusting(Trusted.PATHS)
         try:
             second = in_time(engine.name, seconds, lambda: request.decided_by(engine, answer))
@@ -397,7 +405,11 @@ class QueryRunner:
         # The default resource limit gives the same result on all but very slow machines.
         rlimit = DEFAULT_RLIMIT if self.timeout is None else rlimit_of(self.timeout)
         options = seconds, rlimit, self.solver, self.spread
-        return SmtEngine(*options) if witnesses is None else WitnessedEngine(witnesses, *options)
+        if self._budget is not None:
+            options = seconds, min(rlimit, QUICK_RLIMIT), self.solver, None
+        engine = SmtEngine(*options) if witnesses is None else WitnessedEngine(witnesses, *options)
+        engine.budget = self._budget
+        return engine
 
 
 def search_each(

@@ -6,11 +6,12 @@ import functools
 import importlib.util
 from typing import TYPE_CHECKING
 
+from momlint.analysers.solving.limits import STEPS_PER_CALL, GaveUp
 from momlint.base.errors import UsageError
 
 if TYPE_CHECKING:
-    from momlint.analysers.solving.limits import SolverLimits
-    from momlint.analysers.solving.session import SolverSession
+    from momlint.analysers.solving.limits import SolverLimits, StepBudget
+    from momlint.analysers.solving.session import Formula, SolverModel, SolverSession
 
 #: The solver that comes with momlint.
 DEFAULT = "z3"
@@ -49,8 +50,37 @@ def open_session(name: str, text: str, limits: SolverLimits, *, most_true: bool 
     """Load the SMT-LIB script `text` into the solver `name`.
 
     `most_true` hints to z3 that it should try true values first. Raises `UsageError` if the solver is not installed,
-    and `GaveUp` after the deadline.
+    and `GaveUp` after the deadline or beyond the budget.
     """
+    if limits.budget is None:
+        return _open(name, text, limits, most_true=most_true)
+    limits.budget.spend(len(text))
+    session = _open(name, text, limits, most_true=most_true)
+    return _BudgetedSession(session, limits.budget, len(text) + STEPS_PER_CALL, limits.rlimit)
+
+
+class _BudgetedSession:
+    """A session that takes some steps from a budget for each call."""
+
+    def __init__(self, session: SolverSession, budget: StepBudget, steps: int, rlimit: int) -> None:
+        self._session = session
+        self._budget = budget
+        self._steps = steps
+        self._rlimit = rlimit
+
+    def find(self, also: Formula | None = None) -> SolverModel | None:
+        self._budget.spend(self._steps)
+        try:
+            return self._session.find(also)
+        except GaveUp:
+            self._budget.spend(self._rlimit)
+            raise
+
+    def require(self, formula: Formula) -> None:
+        self._session.require(formula)
+
+
+def _open(name: str, text: str, limits: SolverLimits, *, most_true: bool) -> SolverSession:
     if name == DEFAULT:
         from momlint.analysers.solving.with_z3 import Z3Session
 

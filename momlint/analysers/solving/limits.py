@@ -9,10 +9,32 @@ from momlint.base.phrasing import phrase
 
 #: A fixed random seed makes solver runs reproducible.
 SEED = 1
+#: The resource units for one call that confirms a result, once the run has failed. z3 uses them in about 0.2 seconds.
+QUICK_RLIMIT = 1_000_000
+#: The `StepBudget` of all those calls.
+QUICK_STEPS = 2_000_000
+STEPS_PER_CALL = 10_000
 
 
 class GaveUp(Exception):
     """The solver ran out of time, memory or steps without a result. The message is a clause shown to the user."""
+
+
+class StepBudget:
+    """The steps that several queries share.
+
+    A call of the solver takes `STEPS_PER_CALL`, and one step for each character of its script. If it gives up, it also
+    takes its `rlimit`.
+    """
+
+    def __init__(self, steps: int) -> None:
+        self.left = steps
+
+    def spend(self, steps: int) -> None:
+        """Take some steps. Raises `GaveUp` if too few are left."""
+        self.left -= steps
+        if self.left < 0:
+            raise GaveUp(phrase("search-too-large"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,12 +42,13 @@ class SolverLimits:
     """The resource and time limits of a solver.
 
     `rlimit` is the number of resource units per call. `deadline` is an optional `cpu_seconds` value that covers all
-    calls. `seconds` is the configured timeout, for the error message.
+    calls. `seconds` is the configured timeout, for the error message. `budget` also covers all calls.
     """
 
     rlimit: int
     deadline: float | None = None
     seconds: float | None = None
+    budget: StepBudget | None = None
 
     def seconds_left(self) -> float | None:
         """Return the CPU seconds until the deadline, or None without one. Raises `GaveUp` if it has passed."""

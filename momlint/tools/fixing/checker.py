@@ -66,7 +66,8 @@ class Checker:
             opened = known if known is not None and contents == original else self.open(unit, contents)
         # `fix` needs the single faults for which MOM411 stands.
         options = replace(self.options, engine=engine, ignore=(*self.options.ignore, "MOM411"), finds_corrections=False)
-        report = report_on(opened, options)
+        # A finding that an input error has concealed must not look like the result of its fix.
+        report = report_on(opened, replace(options, stops_early=False))
         findings = [finding for finding in report.findings if not is_advisory(finding)]
         return Snapshot(contents, opened, findings, sources=report.sources)
 

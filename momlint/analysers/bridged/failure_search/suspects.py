@@ -31,18 +31,27 @@ from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tol
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.solving.session import Every, Formula, No, Some
+from momlint.analysers.stopping import size_of
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 
 #: By default, the graph engine searches each failure if there are at most this many.
 FEW_FAILURES = 12
+#: Loops make the solver's queries hard. Once one has failed the run, the graph engine also searches each failure if
+#: their number times the size of the topology is at most this.
+_MAX_LOOPING_SIZE = 50_000
 #: The rules whose finding about a failure also covers its combinations.
 LOSS_CODES = "MOM502", "MOM510"
 
 
 def are_few(outcomes: Outcomes) -> bool:
     """Return whether the graph engine searches all tolerated failures before the solver does."""
-    return outcomes.engine == "auto" and tolerance_of(outcomes.relay).failures <= FEW_FAILURES
+    if outcomes.engine != "auto":
+        return False
+    failures = tolerance_of(outcomes.relay).failures
+    if failures <= FEW_FAILURES:
+        return True
+    return outcomes.fails_with_loop and failures * size_of(outcomes.relay.topology) <= _MAX_LOOPING_SIZE
 
 
 class Suspects:

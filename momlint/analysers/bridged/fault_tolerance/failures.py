@@ -110,7 +110,9 @@ class Failures:
         names = [scenario.colour.name for scenario in self.colours if scenario.colour and not is_tolerated(scenario)]
         return _described_failures(self._relay.topology.tolerate, names)
 
-    def checks(self, spread: ColourSpread | None = None) -> Iterator[tuple[str, Callable[[], bool]]]:
+    def checks(
+        self, spread: ColourSpread | None, fails_run: Callable[[Draft], bool]
+    ) -> Iterator[tuple[str, Callable[[], bool]]]:
         """Yield each check that the requirements need, with its name. A check raises `TooLarge` or `ReplayError`.
 
         The colours are checked here until their speed shows that `spread` is worthwhile.
@@ -126,7 +128,7 @@ class Failures:
             subject = phrase("colour-check", colour=scenario.colour.name)
             yield subject, partial(self._colour, subject, scenario, previews.get(number))
         if self._relay.topology.tolerate is not None:
-            yield phrase("tolerance-check"), partial(self._tolerated, spread)
+            yield phrase("tolerance-check"), partial(self._tolerated, spread, fails_run)
 
     def _previews(self, spread: ColourSpread, first: int, seconds: float) -> dict[int, ScenarioPreview | None]:
         """Return the previews of `pending` from number `first`, or none if workers are not worthwhile."""
@@ -202,7 +204,7 @@ class Failures:
         self._outcomes.queries.undecided.append((subject, phrase("search-too-large")))
         self._survival.ledger.leave_undecided(phrase("search-too-large"), self._survival.undecided)
 
-    def _tolerated(self, spread: ColourSpread | None) -> bool:
+    def _tolerated(self, spread: ColourSpread | None, fails_run: Callable[[Draft], bool]) -> bool:
         """Check the failures that ``tolerate`` covers. Like the other checks, return True when it finishes."""
         relay, survival = self._relay, self._survival
         self.drafts += survival.count_tolerated(with_subscriptions=True)
@@ -220,6 +222,9 @@ class Failures:
             self._search(suspects, spread)
         finally:
             self.open_keys = suspects.open_keys
+        # Workers preview the scenarios before they know the findings, so the limit starts only here.
+        if any(map(fails_run, self.drafts)):
+            self._outcomes.limit_confirmations()
         if not (suspects.is_complete or (are_few(self._outcomes) and self._solver_agrees())):
             self._outcomes.cross_check.relies_on(Trusted.SELECTED_FAILURES, [Property.FAULT_TOLERANCE])
         return True
@@ -255,6 +260,8 @@ class Failures:
     def _solver_agrees(self) -> bool:
         """Return whether the solver finds no failure that the search has missed. Raises `ReplayError`."""
         survival = self._survival
+        if not self._outcomes.rlimit:
+            return False
         # After a lost message, the search of a large topology leaves the other requirements undecided.
         if survival.undecided or (survival.prunes and any(draft.code == "MOM502" for draft in self.drafts)):
             return False
@@ -268,7 +275,8 @@ class Failures:
         known = Faults(*self._failovers.reported)
         with_cuts = not any(draft.code in LOSS_CODES for draft in self.drafts)
         question = SuspectCriteria(holding, survival.normal, known=known, spares_leaves=False, with_cuts=with_cuts)
-        return Suspects(self._outcomes, question).are_ruled_out()
+        with self._outcomes.cross_check.confirming():
+            return Suspects(self._outcomes, question).are_ruled_out()
 
     def _search(self, suspects: Suspects, spread: ColourSpread | None) -> None:
         """Check the suspects in order, and then record the violations that the findings do not name."""

@@ -6,12 +6,14 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.analysers.bridged.model.form import Arc, Relay, relay_of
 from momlint.base.components import DisjointSets
 from momlint.base.phrasing import listed, phrase
 from momlint.base.search import shortest_paths
 from momlint.findings import Draft, RelatedDraft
 from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.resolved import Topology
 
 
 @dataclass(slots=True)
@@ -23,10 +25,22 @@ class LeafNodes:
     assumed: set[str] = field(default_factory=set)
 
 
+def refused_cycles(loaded: LoadedTopology) -> list[Draft]:
+    """Return only the findings of `check_leaf_nodes`."""
+    topology = loaded.topology
+    if topology is None or not _needs_tree(topology, is_deployed=loaded.configuration is not None):
+        return []
+    return check_leaf_nodes(relay_of(topology), is_deployed=False).drafts
+
+
+def _needs_tree(topology: Topology, *, is_deployed: bool) -> bool:
+    return not is_deployed and topology.product is not None and FORWARDING[topology.product].has_leaf_nodes
+
+
 def check_leaf_nodes(relay: Relay, *, is_deployed: bool) -> LeafNodes:
     """Report the first cycle of each connected network. The readers check the leaf nodes of a deployment."""
-    result, product = LeafNodes(), relay.topology.product
-    if is_deployed or product is None or not FORWARDING[product].has_leaf_nodes:
+    result = LeafNodes()
+    if not _needs_tree(relay.topology, is_deployed=is_deployed):
         return result
     networks: DisjointSets[int] = DisjointSets()
     forest: dict[int, list[tuple[Arc, int]]] = defaultdict(list)

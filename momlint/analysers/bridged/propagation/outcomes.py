@@ -28,7 +28,9 @@ from momlint.analysers.bridged.propagation.shards import AnalysedClass, Searcher
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import Guards, compute_outcome
 from momlint.analysers.bridged.search.races import meets_race
-from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
+from momlint.analysers.bridged.solver.cross_check import DEFAULT_RLIMIT, CrossCheck, Engines, Queries
+from momlint.analysers.solving.limits import QUICK_RLIMIT
+from momlint.analysers.stopping import is_long_search
 from momlint.base.phrasing import joined, phrase
 from momlint.findings.verdict import Trusted
 
@@ -74,11 +76,22 @@ class Outcomes:
     limits: RequirementLimits = field(default_factory=RequirementLimits)
     #: The keys of the requirements whose messages the checks of delivery do not follow.
     skipped_keys: frozenset[str] = frozenset()
+    #: The resource units for each confirmation by the solver.
+    rlimit: int = DEFAULT_RLIMIT
 
     def __post_init__(self) -> None:
         self.classes = Classes(self.relay, may_merge=True)
-        self._engines = Engines(self.engine, self.solver, self.timeout)
         self.cross_check = CrossCheck(self._engines, self.queries)
+
+    @property
+    def _engines(self) -> Engines:
+        return Engines(self.engine, self.solver, self.timeout, self.rlimit)
+
+    def limit_confirmations(self) -> None:
+        """Let the solver confirm only what is quick, because the run has failed. A long search gets no confirmation."""
+        if self.engine == "auto":
+            self.rlimit = 0 if is_long_search(self.relay.topology) else QUICK_RLIMIT
+            self.cross_check.engines = self._engines
 
     def __getstate__(self) -> dict[str, object]:
         """Omit `spread`, because a worker cannot distribute work, and `coverage`, which is large and seldom needed."""
@@ -88,12 +101,18 @@ class Outcomes:
 
     def of(self, relay: Relay) -> Outcomes:
         """Return the outcomes of another topology, not yet computed, with the same engines and query counts."""
-        return Outcomes(relay, self.engine, self.solver, self.timeout, self.spread, queries=self.queries)
+        engines = self.engine, self.solver, self.timeout
+        return Outcomes(relay, *engines, self.spread, queries=self.queries, rlimit=self.rlimit)
 
     @property
     def whole(self) -> bool:
         """Return whether every delivery is known. Findings about missing ones and unused filters require this."""
         return self.finished and not self.stopped_at_loops
+
+    @property
+    def fails_with_loop(self) -> bool:
+        """Return whether the run has failed, and some message loops."""
+        return self.rlimit < DEFAULT_RLIMIT and any(outcome.cycles for _, outcome in self.analysed)
 
     @cached_property
     def origins(self) -> list[int]:
@@ -200,7 +219,7 @@ class Outcomes:
 
     @cached_property
     def _recomputed(self) -> Outcomes:
-        outcomes = Outcomes(self.relay, self.engine, self.solver, self.timeout, self.spread)
+        outcomes = Outcomes(self.relay, self.engine, self.solver, self.timeout, self.spread, rlimit=self.rlimit)
         outcomes.compute()
         if not outcomes.whole:
             raise TooLarge

@@ -47,7 +47,7 @@ from momlint.analysers.bridged.solver.smt_orders import (
     single_copy_claim,
 )
 from momlint.analysers.solving.choose import has_integers, open_session
-from momlint.analysers.solving.limits import GaveUp, SolverLimits
+from momlint.analysers.solving.limits import QUICK_STEPS, GaveUp, SolverLimits, StepBudget
 from momlint.analysers.solving.session import SolverSession, Some
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
@@ -63,7 +63,7 @@ if TYPE_CHECKING:
 #: With ``--engine smt``, the solver also enumerates the paths of a class that has at most this many copies.
 _MAX_ENUMERATED = 24
 #: z3 resource units per query by default. A query that needs more counts as not confirmed, but stays decided.
-_DEFAULT_RLIMIT = 30_000_000
+DEFAULT_RLIMIT = 30_000_000
 #: By default, the solver confirms outages for classes of at most this many steps, and up to this many nodes in total.
 _MAX_OUTAGE_STEPS, _MAX_OUTAGE_NODES = 2_000, 20_000
 #: By default, the solver confirms a specification until its queries have this many transitions times terms in total.
@@ -80,11 +80,12 @@ _OF_MESSAGES = (*_NO_FAULTS, *OF_REQUIREMENTS)
 
 
 class Engines(NamedTuple):
-    """The engine options. `timeout` is in seconds per query."""
+    """The engine options. `timeout` is in seconds per query. With an `rlimit` of 0, ``auto`` confirms nothing."""
 
     engine: EngineChoice = "graph"
     solver: str = "z3"
     timeout: float | None = None
+    rlimit: int = DEFAULT_RLIMIT
 
 
 class ArrivalClaim(NamedTuple):
@@ -159,7 +160,7 @@ class CrossCheck:
 
     def __init__(self, engines: Engines, queries: Queries) -> None:
         self.queries = queries
-        self._engines = engines
+        self.engines = engines
         # The cached answers of the solver, with one dictionary for each kind of query.
         self._answers: dict[tuple[HopGraph, bool], list[int] | None] = {}
         self._required: dict[tuple[HopGraph, Claims, Claims, frozenset[int], int, TimeBudget | None], bool] = {}
@@ -168,6 +169,7 @@ class CrossCheck:
         self._orders: dict[tuple[OrderQuery, tuple[OrderClaim, ...]], bool | None] = {}
         self._filtered: dict[FilterQuery, bool] = {}
         self._outage_nodes = self._spec_size = 0
+        self._budget: StepBudget | None = None
         self._enumerated: set[tuple[HopGraph, tuple[int, ...]]] = set()
 
     def trees(self, relay: Relay, families: Sequence[TopicFamily]) -> None:
@@ -263,7 +265,7 @@ class CrossCheck:
         link_of: Callable[[Passed], tuple[Hashable, Durability]],
     ) -> None:
         """Confirm claims about a class in outages. `link_of` returns the connection and the durability of a step."""
-        is_limited = self._engines.engine != "smt"
+        is_limited = self.engines.engine != "smt"
         numbers: dict[Hashable, int] = {}
 
         def number(connection: Hashable) -> int:
@@ -308,7 +310,7 @@ class CrossCheck:
         from momlint.analysers.bridged.solver.smt_specs import spec_query, with_valuations
 
         def agrees() -> bool:
-            if self._engines.engine != "smt" and self._spec_size > _MAX_SPEC_SIZE:
+            if self.engines.engine != "smt" and self._spec_size > _MAX_SPEC_SIZE:
                 raise GaveUp(phrase("search-too-large"))
             plain = spec_query(relay, found, formula)
             if (plain, is_ltl) not in self._holding:
@@ -342,12 +344,22 @@ class CrossCheck:
         """Count a query that has no solver encoding."""
         add_credit(self.queries.credits, [Property.DELIVERY, Property.FORBIDDEN_DELIVERY, Property.BUDGETS], BY_GRAPH)
         self.queries.asked += 1
-        if self._engines.engine in ("auto", "smt"):
+        if self.engines.engine in ("auto", "smt"):
             self.queries.left_out.append(subject)
+
+    @contextmanager
+    def confirming(self) -> Iterator[None]:
+        """Treat the searches of a block as confirmations. If the run has failed, they share a few steps."""
+        if self.engines.rlimit < DEFAULT_RLIMIT:
+            self._budget = StepBudget(QUICK_STEPS)
+        try:
+            yield
+        finally:
+            self._budget = None
 
     def open_search(self, script: str) -> SolverSession:
         """Load a query that the solver decides by itself. Raises `GaveUp`."""
-        return self._open(script, rlimit=smt.RLIMIT)
+        return self._open(script, rlimit=smt.RLIMIT if self._budget is None else None)
 
     def solver_alone(self, subject: str) -> None:
         """Count a query that the graph engine has not answered."""
@@ -365,8 +377,10 @@ class CrossCheck:
         """Count a query of some properties, and run `agrees` if the solver is enabled. `subject` describes it."""
         credit = BY_GRAPH
         try:
-            if self._engines.engine not in ("auto", "smt"):
+            if self.engines.engine not in ("auto", "smt"):
                 return
+            if not self.engines.rlimit:
+                raise GaveUp(phrase("search-too-large"))
             if not agrees():
                 raise ReplayError(f"the graph and SMT engines disagree about messages {subject}")
             credit = _BY_BOTH
@@ -374,7 +388,7 @@ class CrossCheck:
             self.queries.left_out.append(phrase("orders-of-arrival"))
         except GaveUp as reason:
             self.queries.left_out.append(phrase("where-delivered", subject=subject))
-            if self._engines.engine == "smt":
+            if self.engines.engine == "smt":
                 self.queries.undecided.append((phrase("where-delivered", subject=subject), str(reason)))
         finally:
             self.queries.count(fingerprint, is_confirmed=credit is _BY_BOTH)
@@ -418,9 +432,9 @@ class CrossCheck:
             query, places = order_query(relay, flow, [start], hops)
             counts = [claim.arrivals.get(place, 0) + (place == start) for place in places]
             return self._agrees_on_orders(relay, hops, query, [single_copy_claim(counts)])
-        is_small = self._engines.engine == "smt" and topic == _UNCHANGED and sum(copies) <= _MAX_ENUMERATED
+        is_small = self.engines.engine == "smt" and topic == _UNCHANGED and sum(copies) <= _MAX_ENUMERATED
         if is_small and not (grows or has_choice) and (flow, copies) not in self._enumerated:
-            if smt.decide(relay, topic_class, self._engines.solver, self._engines.timeout) != (False, claim.arrivals):
+            if smt.decide(relay, topic_class, self.engines.solver, self.engines.timeout) != (False, claim.arrivals):
                 return False
             self._enumerated.add((flow, copies))
         return True
@@ -437,8 +451,8 @@ class CrossCheck:
         self, relay: Relay, hops: Sequence[UnrolledHop], query: OrderQuery, claims: Iterable[OrderClaim]
     ) -> bool:
         """Return whether the solver confirms claims about the orders of arrival. Raises `_NotEncoded`."""
-        is_too_large = self._engines.engine != "smt" and query.droppable and len(query.sources) > _MAX_ORDER_NODES
-        if is_too_large or not (is_encodable(relay, hops) and has_integers(self._engines.solver)):
+        is_too_large = self.engines.engine != "smt" and query.droppable and len(query.sources) > _MAX_ORDER_NODES
+        if is_too_large or not (is_encodable(relay, hops) and has_integers(self.engines.solver)):
             raise _NotEncoded
         key = query, tuple(claims)
         if key not in self._orders:
@@ -458,14 +472,15 @@ class CrossCheck:
         assert model is not None, "the definitions of a loop-free flow have a model"
         return model.true(named("t", range(len(flow.places)))) if counting else []
 
-    def _open(self, script: str, *, most_true: bool = False, rlimit: int = _DEFAULT_RLIMIT) -> SolverSession:
-        if not has_integers(self._engines.solver) and "(set-logic QF_IDL)" in script:
-            raise GaveUp(f"{self._engines.solver} has no integers, which a latency budget needs")
-        timeout = self._engines.timeout
-        if self._engines.engine == "smt":
+    def _open(self, script: str, *, most_true: bool = False, rlimit: int | None = None) -> SolverSession:
+        if not has_integers(self.engines.solver) and "(set-logic QF_IDL)" in script:
+            raise GaveUp(f"{self.engines.solver} has no integers, which a latency budget needs")
+        timeout = self.engines.timeout
+        if self.engines.engine == "smt":
             rlimit = smt.RLIMIT
         deadline = None if timeout is None else cpu_seconds() + timeout
-        return open_session(self._engines.solver, script, SolverLimits(rlimit, deadline, timeout), most_true=most_true)
+        limits = SolverLimits(rlimit or self.engines.rlimit, deadline, timeout, self._budget)
+        return open_session(self.engines.solver, script, limits, most_true=most_true)
 
 
 def _fingerprint(relay: Relay, topic_class: TopicClass, starts: Iterable[Place], question: object) -> int:

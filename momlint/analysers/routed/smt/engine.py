@@ -24,7 +24,7 @@ from momlint.analysers.routed.smt.expected import (
 )
 from momlint.analysers.routed.smt.solve import failing
 from momlint.analysers.solving.choose import DEFAULT, has_integers, open_session
-from momlint.analysers.solving.limits import GaveUp, SolverLimits
+from momlint.analysers.solving.limits import GaveUp, SolverLimits, StepBudget
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
@@ -83,6 +83,8 @@ class SmtEngine:
         # z3 treats 0 as unlimited and uses a 32-bit counter.
         self._rlimit = min(max(1, rlimit), 2**32 - 1)
         self._solver = solver
+        #: The steps that this engine shares with others, if they are limited.
+        self.budget: StepBudget | None = None
         #: Whether some answer so far rests on a witness of the graph engine.
         self.has_used_witness = False
         #: The name used in reports and by `named`: ``smt`` for z3, otherwise ``smt by cvc5`` or similar.
@@ -294,7 +296,7 @@ class SmtEngine:
 
     def _limits(self) -> SolverLimits:
         deadline = None if self._seconds is None else cpu_seconds() + self._seconds
-        return SolverLimits(self._rlimit, deadline, self.timeout)
+        return SolverLimits(self._rlimit, deadline, self.timeout, self.budget)
 
     def _session(self, n: int, section: EntryGraph | PathScript | CutScript, limits: SolverLimits) -> SolverSession:
         from momlint.analysers.routed.smt.scripts import bare

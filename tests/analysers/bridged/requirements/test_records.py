@@ -50,7 +50,8 @@ def test_a_record_locates_its_key() -> None:
     ],
 )
 def test_an_entry_says_why_it_is_unchecked(start: str, entry: str, why: str) -> None:
-    assert records(f"{start}topics: {{t: {entry}}}")["t"].unchecked == why
+    options = Options(engine="graph", ignore=("MOM104",))  # A reported input error would be the reason.
+    assert records(f"{start}topics: {{t: {entry}}}", options)["t"].unchecked == why
 
 
 def test_a_key_in_another_syntax_is_unchecked() -> None:
