@@ -140,7 +140,7 @@ def example_topics(filters, renamings, syntax):
     def levels(text):
         return tuple(text.removesuffix(separator).split(separator)) if text else ()
 
-    shapes = {shape for pattern in filters for shape in pattern.shapes()}
+    shapes = {()} | {shape for pattern in filters for shape in pattern.shapes()}
     shapes |= {levels(renaming.to or renaming.strip) for renaming in renamings}
     prefixes = {(levels(renaming.strip), levels(renaming.add)) for renaming in renamings}
     for _ in range(RENAMINGS):

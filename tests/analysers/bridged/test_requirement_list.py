@@ -6,6 +6,7 @@ import json
 from contextlib import nullcontext
 
 import pytest
+import z3
 
 import momlint
 from tests.support.reductions import forced_reductions
@@ -362,3 +363,25 @@ def test_a_filter_is_unused_if_only_its_prefix_fits_a_publication(first, keys):
     links = link("plant", "hub", first), link("hub", "cloud", unused, **keys)
     report = momlint.check_text(text_of(*links, publications=at(plant="+/speed")))
     assert [finding.data["filter"] for finding in report.findings if finding.code == "MOM805"] == [unused]
+
+
+@pytest.mark.parametrize("failures", [{"colours": {"red": ["east"]}}, {"tolerate": {"brokers": 1, "among": ["east"]}}])
+@pytest.mark.parametrize(("standby_hops", "expected"), [(2, "holds"), (1, "fails")])
+def test_a_moved_link_has_the_hop_limit_of_its_standby(failures, standby_hops, expected):
+    standby = {"alternatives": {"east": ["west"]}}
+    sections = {
+        "brokers": {"plant": {}, "east": {}, "west": {"guard": {"hops": standby_hops}}, "shop": {}},
+        "topics": {"prices": {"publishers": ["plant"], "subscribers": ["shop"]}},
+    }
+    links = link("plant", "east", **standby), link("east", "shop", **standby)
+    assert states(*links, failures=failures, **sections) == {"prices": expected}
+
+
+def test_the_export_keeps_an_entry_apart_from_a_subscription_with_its_filter(run, folder):
+    topics = {"a/#": {"publishers": ["hub"], "subscribers": ["shop"]}}
+    renaming = link("hub", "shop", {"filter": "a/#", "to": "a/x"})
+    (folder / "design.yaml").write_text(text_of(renaming, topics=topics, subscriptions=at(shop="a/#")))
+    context = z3.Context()
+    answers = z3.Z3_eval_smtlib2_string(context.ref(), run("render", "design.yaml", "--to", "smt2").out)
+    # No loop and no duplicate. The entry needs the published name, and the subscription does not.
+    assert answers.splitlines()[1::2] == ["unsat", "unsat", "sat", "unsat"]

@@ -186,7 +186,7 @@ class FailureModel:
             condition = self.conditions.every((works, tails[tail], heads[head]))
             if tail != head and condition != NEVER:
                 has_moved = tail != arc.tail or head != arc.head
-                yield arc._replace(tail=tail, head=head) if has_moved else arc, condition
+                yield self.relay.moved(arc, tail, head) if has_moved else arc, condition
 
     def _ends(self, link: Link, end: int) -> dict[int, Condition]:
         """Return each broker at which one end of a link may be, with the condition that it is."""

@@ -202,8 +202,8 @@ def moves_of(relay: Relay) -> list[dict[int, Arc]]:
             for standby in standbys:
                 # `Failovers.picked_faults` covers the brokers that the link may pick in the first place.
                 if standby not in (arc.tail, arc.head) and not (choice and relay.names[standby] in choice.brokers):
-                    moved = arc._replace(tail=standby) if end == arc.tail else arc._replace(head=standby)
-                    moves[arc.connection, end, standby][number] = moved
+                    tail, head = (standby, arc.head) if end == arc.tail else (arc.tail, standby)
+                    moves[arc.connection, end, standby][number] = relay.moved(arc, tail, head)
     return [*moves.values()]
 
 

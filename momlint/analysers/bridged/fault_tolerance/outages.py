@@ -65,7 +65,7 @@ class Outages:
                 if standby != end and tail != head:
                     self._switched[end].append(len(arcs))
                     outs[tail].append(len(arcs))
-                    arcs.append(arc._replace(tail=tail, head=head))
+                    arcs.append(relay.moved(arc, tail, head))
         return replace(relay, arcs=tuple(arcs), outs=tuple(map(tuple, outs)))
 
     def is_cheap(self, unit: Unit) -> bool:

@@ -105,7 +105,8 @@ class Ends:
         publishing = {shared for shared in sharing.values() if shared.source is None}
         groups: dict[Sharing, dict[Subscriber, int]] = defaultdict(dict)
         for number, need in enumerate(relay.wanted):
-            if need.entry in sharing and (written := sharing[need.entry]._replace(source=None)) not in publishing:
+            shared = sharing.get(need.entry or "")
+            if shared is not None and (written := shared._replace(source=None)) not in publishing:
                 groups[written].setdefault(Subscriber(need.broker, need.place), number)
         for written, numbers in groups.items():
             first, text = relay.wanted[next(iter(numbers.values()))], written.subscribed

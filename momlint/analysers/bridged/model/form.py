@@ -180,6 +180,14 @@ class Relay:
             outs[broker] = tuple(numbers)
         return replace(self, arcs=tuple(arcs), outs=tuple(outs))
 
+    def moved(self, arc: Arc, tail: int, head: int) -> Arc:
+        """Return an arc between other brokers. The guard of its new sender then gives its default hop limit."""
+        topology, link = self.topology, self.topology.links[arc.link]
+        limit = _max_hops(topology, link, tail)
+        if limit == _max_hops(topology, link, arc.tail):
+            limit = arc.max_hops
+        return arc._replace(tail=tail, head=head, max_hops=limit)
+
     def counted(self, arc: Arc, hops: int) -> int:
         """Return the hop count that a link compares with its hop limit, capped at one above the highest limit."""
         if self.counters == 1:
@@ -388,7 +396,7 @@ def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) 
         published=published,
         wanted=wanted,
         declared=is_declared,
-        most_hops=max((arc.max_hops for arc in arcs if arc.max_hops is not None), default=0),
+        most_hops=max((limit for link in topology.links for limit in _hop_limits(topology, link)), default=0),
         counters=len(counters),
         has_choices=topology.has_choices,
         has_deduplication=any(arc.deduplicated for arc in arcs),
@@ -415,7 +423,7 @@ def _arcs(topology: Topology, language: Language, index: int, link: Link, counte
             head=head,
             entries=entries,
             connection=connection,
-            max_hops=None if link.unguarded else _max_hops(topology, link, tail),
+            max_hops=_max_hops(topology, link, tail),
             echoes=link.echo,
             place=link.place,
             unguarded=link.unguarded,
@@ -464,15 +472,21 @@ def _entry(topology: Topology, language: Language, written: LinkFilter) -> ArcFi
 
 def _counters(topology: Topology) -> dict[str | None, int]:
     """Assign an index to each named hop counter that has a limit. Other counters need no tracking."""
-    limited = [
-        link.counter
-        for link in topology.links
-        if not link.unguarded and any(_max_hops(topology, link, end) is not None for end in (link.tail, link.head))
-    ]
+    limited = [link.counter for link in topology.links if _hop_limits(topology, link)]
     return {name: number for number, name in enumerate(dict.fromkeys(limited or [None]))}
 
 
+def _hop_limits(topology: Topology, link: Link) -> list[int]:
+    """Return the hop limit of a link at each broker from which it may send, also after a failover."""
+    senders = [link.tail] if link.one_way else [link.tail, link.head]
+    senders += [standby for end, standbys in link.alternatives if end in senders for standby in standbys]
+    limits = (_max_hops(topology, link, sender) for sender in senders)
+    return [limit for limit in limits if limit is not None]
+
+
 def _max_hops(topology: Topology, link: Link, tail: int) -> int | None:
+    if link.unguarded:
+        return None
     if link.max_hops is not None:
         return link.max_hops
     if link.counter is not None:

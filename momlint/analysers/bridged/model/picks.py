@@ -75,7 +75,7 @@ def _other_arcs(relay: Relay, with_standbys: bool) -> Iterator[Arc]:
             ends = (_possible_ends(relay, link, end, with_standbys) for end in (arc.tail, arc.head))
             for tail, head in product(*ends):
                 if tail != head and (tail, head) != (arc.tail, arc.head):
-                    yield arc._replace(tail=tail, head=head)
+                    yield relay.moved(arc, tail, head)
 
 
 def _possible_ends(relay: Relay, link: Link, end: int, with_standbys: bool) -> list[int]:

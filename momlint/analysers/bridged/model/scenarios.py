@@ -120,7 +120,7 @@ class Scenario:
                 if tail is None or head is None or tail == head:
                     changed[number] = None
                 elif (tail, head) != (arc.tail, arc.head):
-                    changed[number] = arc._replace(tail=tail, head=head)
+                    changed[number] = normal.moved(arc, tail, head)
         return changed | dict.fromkeys(self._cut_copies(changed))
 
     def _end(self, link: Link, end: int, other: int) -> int | None:

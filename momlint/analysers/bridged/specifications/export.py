@@ -103,7 +103,9 @@ class Export:
         #: Numbers each fork with each name that reaches it. The copies with one name get the same outcome.
         self.decisions: dict[tuple[Fork, int], int] = {}
         self._steps = 0
-        self._claims: dict[tuple[str, bool, int | None], ExportedClaim] = {}
+        self._claims: dict[tuple[str, bool, int | None, int], ExportedClaim] = {}
+        #: For each required delivery and message, the different sets of places that requirements accept.
+        self._accepted: dict[tuple[str, PublishedMessage], list[frozenset[tuple[int, int]]]] = defaultdict(list)
         #: For each specification, whether it is about the declared publications only.
         self.is_declared = [model.applies_to_publications(formula) for _, formula in model.formulas]
         self._add_specifications()
@@ -293,8 +295,15 @@ class Export:
         hops: int | None = None,
         by_name: bool = False,
     ) -> None:
-        claim = self._claims.setdefault((title, arrives, hops), ExportedClaim(title, arrives, hops, [], by_name))
-        claim.cases.append((start, frozenset((broker, self._name(name)) for broker, name in places)))
+        """Add a case to a claim. Each further requirement with this title and message needs a claim of its own."""
+        numbered, position = frozenset((broker, self._name(name)) for broker, name in places), 0
+        if arrives:
+            accepted = self._accepted[title, start]
+            if numbered not in accepted:
+                accepted.append(numbered)
+            position = accepted.index(numbered)
+        claim = ExportedClaim(title, arrives, hops, [], by_name)
+        self._claims.setdefault((title, arrives, hops, position), claim).cases.append((start, numbered))
 
     def _links(self) -> list[ExportedLink]:
         """Tabulate the filters of each link, for the names that may arrive at its broker."""
