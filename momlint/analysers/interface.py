@@ -57,6 +57,7 @@ class Request:
     - `protocol`: whether to check the recovery protocol.
     - `only_delivery`: if set, the caller needs only the undelivered messages, in normal operation and in these colours.
     - `only_keys`: if set, the caller needs only the states of these entries of ``topics``. Others may stay unchecked.
+    - `is_trial`: whether the caller needs only to know the faults, without their repairs or the solver's confirmation.
     - `has_input_error`: whether an error in the topology file already fails the run.
     - `fails_run`: returns whether a finding certainly fails the run. The solver then confirms only what is quick.
     """
@@ -74,6 +75,7 @@ class Request:
     protocol: bool = False
     only_delivery: tuple[str, ...] | None = None
     only_keys: frozenset[str] | None = None
+    is_trial: bool = False
     has_input_error: bool = False
     fails_run: Callable[[Draft], bool] = _may_be_hidden
 

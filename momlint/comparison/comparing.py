@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import selector_of
 from momlint.base.errors import UsageError
-from momlint.base.old_files import is_old, plain_name
+from momlint.base.old_files import is_old, old_name, plain_name
 from momlint.base.phrasing import Phrase
 from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
@@ -126,6 +126,19 @@ class BaseComparison:
             finally:
                 with paused():
                     stack.close()
+
+    def former_contents(self, options: Options) -> dict[str, bytes]:
+        """Return the base's version of each edited file of a topology file. Call this inside `comparing`."""
+        workspace, contents = options.workspace(), {}
+        modified = self._edited_files(options.max_bytes).modified
+        for unit in self._units:
+            if isinstance(unit, str):
+                for file in sorted(modified.intersection(map(relative_name, files_of(unit, workspace)))):
+                    with paused():
+                        text = self._text_of(workspace, old_name(file))
+                    if text is not None:
+                        contents[file] = text.text.encode(errors="replace")
+        return contents
 
     def merge(self, results: Iterable[FileResult], options: Options) -> Report:
         """Build the report from the results of the units and the effects of the change."""

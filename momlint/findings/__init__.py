@@ -7,14 +7,19 @@ A check builds a `Draft`, which refers to a document by key paths (`Place`). `mo
 from __future__ import annotations
 
 import enum
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from momlint.base.causes import SharedCause
 from momlint.base.nouns import Noun
 from momlint.base.phrasing import Phrase, reason_of
+from momlint.findings.locations import Position as Position
+from momlint.findings.locations import Related as Related
+from momlint.findings.locations import Span as Span
+from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
+from momlint.findings.root_causes import RootCause
 from momlint.findings.verdict import Coverage, Credit, ExemptRoute, Property, ReachingClient, RequiredClient, Verdict
 
 
@@ -35,25 +40,6 @@ _RANKS = {Severity.ERROR: 0, Severity.WARNING: 1, Severity.NOTE: 2}
 
 #: The code of an internal error. It cannot be suppressed and always gives exit code 2.
 OWN_FAULT = "MOM902"
-
-
-class Position(NamedTuple):
-    """A position in a text. Lines and columns start at 1, and columns count characters, not bytes."""
-
-    line: int
-    column: int
-
-
-class Span(NamedTuple):
-    """A range of text that includes `start` and excludes `end`."""
-
-    start: Position
-    end: Position
-
-
-def span_object(span: Span) -> dict[str, dict[str, int]]:
-    """Convert a span to a JSON object. Lines and columns start at 1, and the end is exclusive."""
-    return {"start": span.start._asdict(), "end": span.end._asdict()}
 
 
 #: The part of a mapping entry that a `Place` refers to. For a sequence item, all three are the same.
@@ -235,17 +221,6 @@ class Draft:
     kind: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class Related:
-    """A secondary location of a finding, with its message."""
-
-    file: str
-    span: Span
-    message: str
-    #: Whether it declares a link, broker or group whose tolerated failure causes the finding.
-    is_critical: bool = field(default=False, repr=False, compare=False)
-
-
 #: The released names of some rules, which `Finding.rule` keeps, and their names in text and in the manual.
 RENAMED_RULES = {
     "invalid-estate": "invalid-topology",
@@ -324,6 +299,8 @@ class Finding:
     stays_warning: bool = field(default=False, hash=False, compare=False, repr=False)
     #: The difference from a design that it belongs to, and its rank among those findings. The report keeps the first.
     mistake: tuple[str, int] | None = field(default=None, hash=False, compare=False, repr=False)
+    #: What it has in common with other findings of a topology file.
+    root_cause: RootCause | None = field(default=None, hash=False, compare=False, repr=False)
     #: The findings with the same cause, which the report omits. Workers do not send this field, so it must be the last.
     repeats: tuple[Finding, ...] = field(
         default=(), hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
@@ -356,6 +333,18 @@ class Finding:
         """Return the key that sorts findings by file, location, code and message, related places and help."""
         related = tuple((place.file, place.span, place.message) for place in self.related)
         return (self.file, self.span.start, self.span.end, self.code, self.message, related, self.help)
+
+
+def plainest_first(findings: Iterable[Finding]) -> list[Finding]:
+    """Sort findings so that the first explains them best: an error about a message, with the fewest failures."""
+
+    def rank(finding: Finding) -> tuple[object, ...]:
+        witness = finding.witness or Witness()
+        is_in_colour = witness.colour is not None and not witness.walk
+        is_indirect = finding.witness is None, not finding.meaning.refutes, is_in_colour
+        return finding.severity.rank, is_indirect, len(witness.cut), finding.file, finding.span
+
+    return sorted(findings, key=rank)
 
 
 @dataclass(frozen=True, slots=True)

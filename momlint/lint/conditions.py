@@ -65,6 +65,17 @@ def needs_causes(result: FileResult, opened: Opened, options: Options) -> bool:
     return options.finds_corrections and is_faulty_deployment(result, opened, options)
 
 
+def needs_root_causes(result: FileResult, opened: Opened, options: Options) -> bool:
+    """Return whether the input is a single topology without broker configuration, and has an error or a warning."""
+    if not options.finds_root_causes or opened.deployment is not None or opened.wanted or len(opened.topologies) != 1:
+        return False
+    loaded = opened.topologies[0]
+    # Each trial would read a file of recovery tables again.
+    if loaded.topology is None or loaded.configuration is not None or loaded.topology.recovery_file is not None:
+        return False
+    return any(finding.severity is not Severity.NOTE and not finding.is_hidden for finding in result.findings)
+
+
 def needs_corrections(result: FileResult, opened: Opened, options: Options) -> bool:
     """Return whether the run looks for the edit that delivers a message, or that grants a missing right."""
     # A difference from the design already shows the edit for its consequences.
@@ -127,6 +138,13 @@ def account_for_switch_overs() -> Pass:
     from momlint.lint import switch_overs
 
     return switch_overs.account_for_switch_overs
+
+
+@_only_if(needs_root_causes)
+def find_root_causes() -> Pass:
+    from momlint.lint.causes import search
+
+    return search.find_root_causes
 
 
 @_only_if(needs_corrections)

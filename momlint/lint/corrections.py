@@ -382,12 +382,15 @@ def lead_to_corrections(result: FileResult, opened: Opened, options: Options, se
     for index, finding in enumerate(result.findings):
         if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
             continue
+        # A suppression comment may stand at the line of a correction.
+        if finding.root_cause is not None and finding.root_cause.edits and not result.suppressions:
+            continue
         if corrections := corrector.of_finding(finding).corrections:
-            result.findings[index] = _moved(finding, corrections, corrector.required)
+            result.findings[index] = at_correction(finding, corrections, corrector.required)
     return result
 
 
-def _moved(finding: Finding, corrections: Sequence[Correction], required: set[Line]) -> Finding:
+def at_correction(finding: Finding, corrections: Sequence[Correction], required: set[Line]) -> Finding:
     """Return `finding` at the line of the first correction, with the other corrections as alternatives."""
     first, *others = corrections
     edit = first.edit

@@ -79,6 +79,12 @@ class Options:
     gitignore: bool = True
     #: Whether MOM803 searches for the line to change; see `momlint.lint.corrections`.
     finds_corrections: bool = True
+    #: Whether the findings of a topology file get their root causes; see `momlint.lint.causes`.
+    finds_root_causes: bool = False
+    #: With ``--base``: the content that each edited topology file or sheet has in the base.
+    former: Mapping[str, bytes] = field(default_factory=dict)
+    #: As in `Request`.
+    is_trial: bool = False
     #: Whether an error may shorten the search; see `momlint.lint.errors`.
     stops_early: bool = True
     #: The packaging that was read from standard input, by the file name that stands for it.
@@ -124,6 +130,7 @@ class Options:
             protocol=self.protocol,
             only_delivery=only_delivery,
             only_keys=self.only_keys,
+            is_trial=self.is_trial,
         )
 
     def access(self, file: str) -> Access:

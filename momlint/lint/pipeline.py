@@ -96,7 +96,8 @@ PASSES: Final[tuple[Pass, ...]] = (
     # This one moves the findings into the user's files, where the remaining passes need them.
     finish_deployment,
     conditions.account_for_switch_overs,
-    # The search for corrections skips the findings that an ACL line already explains.
+    # The search for corrections skips the findings that a root cause or an ACL line already explains.
+    conditions.find_root_causes,
     conditions.lead_to_refusing_rules,
     conditions.lead_to_corrections,
     # A finding is new only if no final location has it.

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.base.nouns import common_noun
 from momlint.base.phrasing import counted, joined, listed
-from momlint.findings import Proof, Report
+from momlint.findings import Proof, Report, Severity
 from momlint.findings.verdict import BASE_RUNS, State, Status
-from momlint.report import assumptions, claims, obstacles
+from momlint.report import assumptions, causes, claims, obstacles
 from momlint.report.census import unchecked_lines, unchecked_summary
 from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_lines, proved_share
 from momlint.report.folding import folded
@@ -42,16 +43,19 @@ _WORDINGS: Final = {
 }
 
 
-def totals_line(report: Report) -> str:
-    """Count the findings by severity."""
-    summary = report.summary
+def totals_line(report: Report, *, by_cause: bool = False) -> str:
+    """Count the findings by severity. With `by_cause`, those of one root cause count once."""
+    summary, folded = report.summary, Counter[Severity]()
+    if by_cause:
+        folded.update(finding.severity for finding in report.findings)
+        folded.subtract(finding.severity for finding in causes.by_cause(report.findings))
     if not summary.files:
         return "No files were checked."
     counts = [
         counted(number, noun)
         for number, noun in (
-            (summary.errors, "error"),
-            (summary.warnings, "warning"),
+            (summary.errors - folded[Severity.ERROR], "error"),
+            (summary.warnings - folded[Severity.WARNING], "warning"),
             (summary.notes, "note"),
         )
         if number
@@ -59,6 +63,8 @@ def totals_line(report: Report) -> str:
     if summary.undecided:
         counts.append(f"{summary.undecided:,} undecided")
     files = counted(summary.files, "file")
+    if folded.total():
+        files += f" ({len(report.findings):,} findings in all)"
     return f"Found {joined(counts)} in {files}." if counts else f"No findings in {files}."
 
 

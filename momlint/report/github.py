@@ -14,6 +14,7 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined
 from momlint.findings import Severity
 from momlint.report.brief import Folded, by_entry
+from momlint.report.causes import by_cause
 from momlint.report.wording import by_severity, details
 
 if TYPE_CHECKING:
@@ -27,7 +28,7 @@ _COMMANDS = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE
 
 def render(report: Report) -> str:
     """Render one workflow command per line, starting with unreadable files. A clean report gives an empty string."""
-    findings = by_severity(report)
+    findings = by_cause(by_severity(report))
     shown = by_entry(findings)
     notes = [entry for entry in shown if entry.finding.severity is Severity.NOTE]
     lines = [f"::error title=momlint::{_data(printable(sentence))}" for sentence in report.failures]
@@ -54,7 +55,7 @@ def _at_critical_elements(faults: list[Finding]) -> list[Finding]:
                 pointer = replace(
                     finding, file=related.file, span=related.span, label=label, related=(), shared_entry=None
                 )
-                pointers.setdefault((related.file, related.span.start.line), pointer)
+                pointers.setdefault((related.file, related.span.start.line), replace(pointer, root_cause=None))
     return [*pointers.values()]
 
 

@@ -19,6 +19,7 @@ from momlint.report.requirements import count_by_state
 
 if TYPE_CHECKING:
     from momlint.findings import Affected, Data, Finding, Related, Report, Witness
+    from momlint.findings.root_causes import RootCause
     from momlint.findings.verdict import Coverage, DeploymentState, Evidence, PropertyState, RequirementState, Verdict
 
 #: Increase this when a key is removed or changes its meaning. Adding a key does not need a new version.
@@ -37,7 +38,15 @@ def render(report: Report) -> str:
     """Render the report as a JSON object with one finding, property or requirement per line."""
     summary = json.dumps(summary_object(report), ensure_ascii=False)
     verdict = _verdict_text(report.verdict)
-    findings = _array(map(finding_object, report.findings), " ")
+    causes = dict.fromkeys(finding.root_cause for finding in report.findings if finding.root_cause is not None)
+    numbers = {cause: number for number, cause in enumerate(causes)}
+    objects = []
+    for finding in report.findings:
+        link = {} if finding.root_cause is None else {"cause": numbers[finding.root_cause]}
+        objects.append(finding_object(finding) | link)
+    findings = _array(objects, " ")
+    if causes:
+        findings += f',\n "causes": {_array(map(_cause_object, causes), " ")}'
     # Only --coverage adds section data.
     sections = [section.data for section in report.sections if section.data is not None]
     coverage = f',\n "coverage": {_array(sections, " ")}' if sections else ""
@@ -142,6 +151,17 @@ def finding_object(finding: Finding) -> dict[str, Any]:
     if finding.data:
         result["data"] = data_object(finding.data)
     return result
+
+
+def _cause_object(cause: RootCause) -> dict[str, Any]:
+    edits = [{"file": edit.file, "span": span_object(edit.span), "text": edit.text} for edit in cause.edits]
+    return {
+        **({} if cause.line is None else {"line": _related_object(cause.line)}),
+        "help": cause.help,
+        "edits": edits,
+        "suspects": [*map(_related_object, cause.suspects)],
+        "cut_off": list(cause.stranded),
+    }
 
 
 def _related_object(place: Related) -> dict[str, Any]:

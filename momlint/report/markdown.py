@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, listed
 from momlint.report.brief import Folded, by_entry
+from momlint.report.causes import by_cause
 from momlint.report.closing import INDENT, totals_line
 from momlint.report.requirements import state_counts, worst_first
 from momlint.report.wording import by_severity, details, see, verdict_lines
@@ -40,11 +41,11 @@ def render(report: Report) -> str:
 
     Rows beyond `MOST` characters are omitted and counted.
     """
-    head = f"### momlint: {plain(totals_line(report))}\n\n"
+    head = f"### momlint: {plain(totals_line(report, by_cause=True))}\n\n"
     head += _verdict(report)
     head += "".join(f"\n- **could not be checked:** {_text(sentence)}\n" for sentence in report.failures)
     head += _requirements_table(report.verdict.requirements)
-    findings = by_entry(by_severity(report))
+    findings = by_entry(by_cause(by_severity(report)))
     if not findings:
         return head
     parts = [head, "\n| | rule | location | message |\n|---|---|---|---|\n"]

@@ -71,6 +71,7 @@ def json_schema() -> dict[str, Any]:
             "witness": object_of({}, witness),
             "affected": object_of({"topics": TEXTS, "pairs": COUNT}),
             "label": TEXT,
+            "cause": {**COUNT, "description": "The index of the finding's root cause in `causes`."},
             "data": {
                 "type": "object",
                 "description": "Machine-readable details of the finding.",
@@ -79,7 +80,22 @@ def json_schema() -> dict[str, Any]:
         },
     )
     required = {"version": {"const": VERSION}, "summary": _summary(), "findings": list_of(finding)}
-    return document_of("report", required, {"verdict": _verdict(), "coverage": list_of(_coverage())})
+    optional = {"verdict": _verdict(), "causes": list_of(_cause(related, span)), "coverage": list_of(_coverage())}
+    return document_of("report", required, optional)
+
+
+def _cause(related: dict[str, Any], span: dict[str, Any]) -> dict[str, Any]:
+    """Return the schema of what some findings of a topology file have in common."""
+    edits = list_of(object_of({"file": TEXT, "span": span, "text": TEXT}))
+    return object_of(
+        {
+            "help": {**TEXT, "description": "Empty if the advice of the findings applies."},
+            "edits": {**edits, "description": "Replacements that remove the findings, and add none."},
+            "suspects": {**list_of(related), "description": "The entries that they depend on, if none stands out."},
+            "cut_off": {**TEXTS, "description": "The brokers that the findings cut off."},
+        },
+        {"line": {**related, "description": "The entry or cell that needs the edit."}},
+    )
 
 
 def _verdict() -> dict[str, Any]:

@@ -14,6 +14,7 @@ from momlint.base.phrasing import counted, joined
 from momlint.findings import Severity
 from momlint.findings.verdict import BASE_RUNS, Status
 from momlint.report import brief
+from momlint.report.causes import by_cause, cause_notes
 from momlint.report.closing import FIRST_WORDS, INDENT, totals_line
 from momlint.report.exemptions import exemption_lines
 from momlint.report.folding import folded
@@ -74,7 +75,7 @@ def render(
     `verbose` adds every claim, assumption and deployment to the verdict.
     """
     painter = _Painter(colour)
-    findings = brief.by_advice(brief.by_entry(by_severity(report)))
+    findings = brief.by_advice(brief.by_entry(by_cause(by_severity(report))))
     brief_notes = {id(entry.finding): entry for entry in findings if entry.finding.severity is Severity.NOTE}
     # A single note has room for its source lines, unless it cites several other places.
     is_long = len(brief_notes) > 1 or any(len(entry.finding.related) > 1 for entry in brief_notes.values())
@@ -97,7 +98,7 @@ def render(
 
 def _closing(report: Report, painter: _Painter, width: int | None, *, verbose: bool) -> str:
     status = report.verdict.status
-    lines = [totals_line(report)]
+    lines = [totals_line(report, by_cause=True)]
     verdict = verdict_lines(report, verbose=verbose)
     if verbose:
         verdict += (INDENT + printable(line) for line in exemption_lines(report.verdict.exemptions))
@@ -193,6 +194,7 @@ def _finding(entry: brief.Folded, sources: dict[str, Sequence[str]], painter: _P
         lines += [f"{' ' * (gutter + 10)}{printable(line)}" for line in rest]
     if finding.affected is not None and (affected := affected_line(finding.affected)):
         lines.append(_note(gutter, painter, "affects", affected))
+    lines += (_note(gutter, painter, label, text) for label, text in cause_notes(finding))
     if entry.extent:
         lines.append(_note(gutter, painter, "found", entry.extent))
     lines += _help(finding, gutter, painter)

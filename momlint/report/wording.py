@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from momlint.base.escaping import printable
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings.masking import mask
+from momlint.report.causes import cause_notes
 from momlint.report.closing import REQUIREMENTS_NAMED, proof_lines
 
 if TYPE_CHECKING:
@@ -118,6 +119,7 @@ def details(finding: Finding) -> list[str]:
         lines += ["trace:", *trace_lines(finding.witness)]
     if finding.affected is not None and (affected := affected_line(finding.affected)):
         lines.append(f"affects: {affected}")
+    lines += (f"{label}: {text}" for label, text in cause_notes(finding))
     if finding.help:
         lines.append(f"help: {finding.help}")
     return [printable(line) for line in lines]

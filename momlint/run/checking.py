@@ -185,11 +185,16 @@ class Run:
             self._results.put(key, {"kinds": kinds, "used": [*set().union(*used)]})
 
     def check(
-        self, read_stdin: Callable[[], bytes] | None = None, progress: Callable[[str], None] = _discard
+        self,
+        read_stdin: Callable[[], bytes] | None = None,
+        progress: Callable[[str], None] = _discard,
+        *,
+        finds_root_causes: bool = True,
     ) -> Report:
         """Check the inputs, in this process or with the requested workers."""
         from momlint.lint import lint_units
 
+        self.options = replace(self.options, finds_root_causes=finds_root_causes)
         read_stdin = read_stdin and self.take_piped_packaging(read_stdin)
         with self.reading(), self._reusing():
             if self._runner is None:
@@ -216,6 +221,7 @@ class Run:
         progress("comparing with the base")
         with self._base.comparing(self._kinds, self._all_units, self.options):
             self.failures = [failure for failure in self.failures if not self._base.explains(failure)]
+            self.options = replace(self.options, former=self._base.former_contents(self.options))
             yield self._base.merge
 
     @contextmanager
@@ -375,7 +381,7 @@ def all_findings(
         raise UsageError("a baseline cannot refer to standard input; name files or folders")
     findings: list[Finding] = []
     while True:
-        report = run.check(progress=progress)
+        report = run.check(progress=progress, finds_root_causes=False)
         if report.failures:
             raise UsageError(*report.failures)
         for finding in report.findings:

@@ -29,6 +29,12 @@ links: [["shop-*", hub]]
 topics: {prices: {publishers: [hub], subscribers: ["shop-*"]}}
 failures: {tolerate: single-link}
 """
+SLOW_UPLINKS = """\
+momlint: 1
+brokers: {hq: , hub: , "shop-{n}": {for_each: {n: 1..9}}}
+links: [[hq, hub], ["shop-*", hub]]
+topics: {"prices/{n}": {for_each: "shop-{n}", publishers: [hq], subscribers: ["shop-{n}"], max_hops: 1}}
+"""
 DETOUR_ROW = """\
 momlint: 1
 brokers: {hq: , hub: , "shop-{n}": {for_each: {n: 1..8}}}
@@ -63,13 +69,10 @@ def output(text: str, format_: str, code: str) -> str:
 @pytest.mark.parametrize(
     ("text", "code", "number", "extent"),
     [
-        (ONE_UPLINK, "MOM502", 9, "for 9 failures, such as "),
+        (SLOW_UPLINKS, "MOM602", 9, "for 9 of 9 matches, such as "),
         (DETOUR_ROW, "MOM305", 8, "for 8 destinations, such as "),
-        pytest.param(
-            MISSPELT_FILTER, "MOM803", SHOPS, f"for {SHOPS} of {SHOPS} matches, such as ", marks=pytest.mark.slow
-        ),
     ],
-    ids=["tolerate", "wildcard-row", "selector"],
+    ids=["repeated-topic", "wildcard-row"],
 )
 def test_one_entry_prints_one_finding_and_json_keeps_each(text: str, code: str, number: int, extent: str) -> None:
     assert len(json.loads(output(text, "json", code))["findings"]) == number
@@ -79,6 +82,17 @@ def test_one_entry_prints_one_finding_and_json_keeps_each(text: str, code: str, 
         assert extent in shown
         assert f"{number - 1} more findings not shown" in shown
         assert len(shown.splitlines()) < 30
+
+
+@pytest.mark.parametrize(
+    ("text", "code", "number"),
+    [(ONE_UPLINK, "MOM502", 9), pytest.param(MISSPELT_FILTER, "MOM803", SHOPS, marks=pytest.mark.slow)],
+    ids=["tolerate", "selector"],
+)
+def test_one_cause_prints_one_finding_and_counts_all(text: str, code: str, number: int) -> None:
+    assert len(json.loads(output(text, "json", code))["findings"]) == number
+    for format_ in ("text", "github", "markdown"):
+        assert output(text, format_, code).count(f"{number - 1} more findings ({code} ") == 1
 
 
 def test_a_single_finding_names_its_match() -> None:

@@ -131,7 +131,7 @@ class _BridgedAnalysis:
         self.outcomes = outcomes
 
         # `looping` and `duplicating` name the connections that have a finding, so that later checks skip them.
-        adviser = Adviser(self.loaded, outcomes)
+        adviser = Adviser(self.loaded, outcomes, finds_repairs=not request.is_trial)
         leaf_nodes = check_leaf_nodes(outcomes.relay, is_deployed=self.loaded.configuration is not None)
         self.assumed |= leaf_nodes.assumed
         loop_drafts, looping = diagnosis.loops(outcomes, adviser, leaf_nodes.reported)
@@ -254,6 +254,8 @@ class _BridgedAnalysis:
         request = self.request
         outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
         outcomes.queries.undecided, outcomes.limits = self.undecided, self._questions.limits
+        if request.is_trial:
+            outcomes.limit_confirmations()
         outcomes.skipped_keys = skipped_keys(self.loaded, request)
         self.ledger.leave_unchecked("the run left out this requirement", outcomes.skipped_keys)
         return outcomes

@@ -9,8 +9,9 @@ from functools import cache
 from typing import Any
 
 from momlint.compat.wording import rewritten
-from momlint.findings import Finding, Problem, Report
+from momlint.findings import Finding, Problem, Related, Report
 from momlint.findings.masking.text import MASK, MaskedLines, map_strings, mask, mask_data, mask_lines
+from momlint.findings.root_causes import RootCause
 from momlint.findings.verdict import Verdict
 
 #: The rules for syntax errors. Their messages can quote any text near the error.
@@ -91,7 +92,25 @@ def mask_finding(
             witness, **{field.name: map_strings(getattr(witness, field.name), clean) for field in fields(witness)}
         )
     steps = tuple(replace(step, message=clean(step.message)) for step in finding.steps)
-    return replace(finding, witness=witness, steps=steps, **_common_fields(finding, clean))
+    cause = finding.root_cause and _mask_cause(finding.root_cause, mask_text)
+    return replace(finding, witness=witness, steps=steps, root_cause=cause, **_common_fields(finding, clean))
+
+
+def _mask_cause(cause: RootCause, mask_text: Callable[[str], str]) -> RootCause:
+    """Return a root cause without secrets. It keeps its edits only if they hold none."""
+
+    def masked(place: Related) -> Related:
+        return replace(place, message=mask_text(place.message))
+
+    has_secret = any(mask_text(edit.text) != edit.text for edit in cause.edits)
+    return cause._replace(
+        line=cause.line and masked(cause.line),
+        help=mask_text(cause.help),
+        instruction=mask_text(cause.instruction),
+        edits=() if has_secret else cause.edits,
+        suspects=tuple(map(masked, cause.suspects)),
+        stranded=tuple(map(mask_text, cause.stranded)),
+    )
 
 
 def mask_problem(problem: Problem, lines: Sequence[str]) -> Problem:

@@ -26,6 +26,7 @@ _MODULES = frozenset(
     (
         "momlint.base.causes",
         "momlint.findings",
+        "momlint.findings.locations",
         "momlint.readers.formats.containers",
         "momlint.readers.formats.filesystem",
         "momlint.readers.formats.kubernetes.commands.kubectl",

@@ -88,8 +88,10 @@ def _is_final(result: FileResult) -> bool:
 def _quotes_secret(result: FileResult) -> bool:
     """Return whether a report would mask a part of a finding, because of the place that the finding quotes."""
     sources = {file: mask_lines(lines) for file, lines in result.sources.items()}
-    if any(mask_finding(finding, sources) != finding for finding in result.findings):
-        return True
+    for finding in result.findings:
+        masked = mask_finding(finding, sources)
+        if (masked, masked.root_cause) != (finding, finding.root_cause):
+            return True
     return any(mask_problem(gap, sources.get(gap.file or "", ())) != gap for gap in result.proof.gaps)
 
 

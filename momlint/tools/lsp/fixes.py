@@ -28,8 +28,9 @@ class FixAction:
 
 
 def is_fixable(finding: Finding) -> bool:
-    """Return whether the finding's rule has an automatic fix."""
-    return finding.code in _FIXABLE
+    """Return whether the finding's rule or its root cause has an automatic fix."""
+    cause = finding.root_cause
+    return finding.code in _FIXABLE or (cause is not None and bool(cause.edits) and not cause.decision)
 
 
 def fix_all(unit: Unit, options: Options, given: Mapping[str, bytes]) -> FixAction:

@@ -159,7 +159,7 @@ class Folder:
         An internal error becomes MOM902. A deleted file has no findings; its includer reports it.
         """
         file = unit if isinstance(unit, str) else unit.files[0]
-        options = self.options(file)
+        options = replace(self.options(file), finds_root_causes=True)
         return merge([guarded(lambda: check_opened(self.opened(unit), options), file, options)], options)
 
     def options(self, file: str) -> Options:

@@ -26,6 +26,7 @@ from momlint.findings import Finding, Report
 from momlint.findings.masking import mask
 from momlint.lint import Options, Unit
 from momlint.readers.products.registry import SUFFIXES
+from momlint.report.causes import by_cause
 from momlint.tools.lsp.editor import Editor, path_of, range_of, uri_of
 from momlint.tools.lsp.fixes import FixAction, fix_all, is_fixable, without_comment
 from momlint.tools.lsp.folder import Folder
@@ -391,7 +392,7 @@ class MomlintServer:
         by_file = {name: self._editor.text(name).edits(data.decode("utf-8")) for name, data in fix.contents.items()}
         edit = self._editor.edit(by_file)
         actions = []
-        gone = [finding for finding in in_range if finding in fix.gone]
+        gone = [finding for finding in in_range if any(own in fix.gone for own in (finding, *finding.repeats))]
         if fixing and gone:
             sent = [self._editor.diagnostic(finding) for finding in gone]
             actions.append(lsp.CodeAction(fix.title, lsp.CodeActionKind.QuickFix, sent, edit=edit))
@@ -415,7 +416,7 @@ def serve(options_of: Callable[[str], Options]) -> int:
 
 def _by_file(report: Report) -> dict[str, list[Finding]]:
     by_file: dict[str, list[Finding]] = {file: [] for file in report.sources}
-    for finding in report.findings:
+    for finding in by_cause(report.findings):
         by_file.setdefault(finding.file, []).append(finding)
     return by_file
 

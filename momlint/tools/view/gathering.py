@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -115,7 +116,7 @@ def gather(
             else:
                 opened.append(opened_unit)
                 progress(f"checking {opened_unit.deployment.name if opened_unit.deployment else first_file(unit)}")
-                results.append(check_opened(opened_unit, options))
+                results.append(check_opened(opened_unit, replace(options, finds_root_causes=True)))
                 checked.append((opened_unit, results[-1]))
     report = merge(results, options)
 

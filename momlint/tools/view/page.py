@@ -20,6 +20,7 @@ from momlint.base.rendering import template
 from momlint.findings import Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.variables import excerpt
+from momlint.report.causes import by_cause
 from momlint.report.requirements import worst_first
 from momlint.report.wording import verdict_lines
 from momlint.tools.view.arranging import arrange_overview
@@ -152,10 +153,11 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
     """Build the data that the page's script displays."""
     pictures = [_masked(picture) for picture in gathered.pictures]
     indices = [Index(picture) for picture in pictures]
-    findings = [
-        _finding(finding, owner, pictures, indices)
-        for finding, owner in zip(gathered.report.findings, gathered.findings, strict=True)
-    ]
+    owners = dict(zip(gathered.report.findings, gathered.findings, strict=True))
+    findings = []
+    for finding in by_cause(gathered.report.findings):
+        owner = owners[finding if finding.root_cause is None else finding.repeats[0]]
+        findings.append(_finding(finding, owner, pictures, indices))
     topologies = [_topology(picture, name) for picture, name in zip(pictures, gathered.deployment_names, strict=True)]
     _add_coverage(topologies, gathered)
     spots = gathered.places.spots
@@ -213,10 +215,10 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
         for number, picture in enumerate(gathered.pictures)
         for requirement in picture.requirements
     }
-    findings = {
-        (finding.code, finding.file, finding.span.start.line): number
-        for number, finding in reversed([*enumerate(gathered.report.findings)])
-    }
+    findings: dict[tuple[object, ...], int] = {}
+    for number, shown_finding in enumerate(by_cause(gathered.report.findings)):
+        for finding in (shown_finding, *shown_finding.repeats):
+            findings.setdefault((finding.code, finding.file, finding.span.start.line), number)
     entries = []
     for record in worst_first(gathered.report.verdict.requirements):
         entry: dict[str, Any] = {
@@ -225,7 +227,7 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
             "line": record.line,
             "state": record.state.value,
             "reason": mask(record.reason),
-            "findings": [findings[evidence[:3]] for evidence in record.findings if evidence[:3] in findings],
+            "findings": [*dict.fromkeys(findings[cited[:3]] for cited in record.findings if cited[:3] in findings)],
         }
         if id(record) in drawn:
             number, requirement = drawn[id(record)]
@@ -375,7 +377,7 @@ def _finding(
 def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[int, str]]:
     """Return the lines of brokers, links and findings, by file and number. Other lines could hold secrets."""
     wanted: dict[str, dict[int, list[Span]]] = {}
-    for finding in report.findings:
+    for finding in by_cause(report.findings):
         cited: list[Finding | Related] = [finding, *finding.steps, *finding.related]
         for location in cited:
             wanted.setdefault(location.file, {}).setdefault(location.span.start.line, []).append(location.span)

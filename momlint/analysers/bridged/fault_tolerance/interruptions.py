@@ -48,9 +48,14 @@ def interruption(code: str, scenario: Scenario, source: int, broker: int, filter
 
 
 def _isolated_ends(scenario: Scenario, source: int, dest: int) -> list[str]:
-    """Name the ends of a route that a failure leaves without a link in its direction, except those in a failover."""
+    """Name the ends of a route that a failure leaves without a link in its direction.
+
+    If an end has moved to a failover target, that target lacks a link, and the other end is not meant to be cut off.
+    """
     relay, moved = scenario.relay, scenario.moved
     heads = (relay.arcs[number].head for numbers in relay.outs for number in numbers)
     has_link = {source: bool(relay.outs[source]), dest: dest in heads}
     in_failover = {*scenario.down, *moved.publishers.values(), *moved.subscribers.values()}
-    return [relay.names[end] for end in has_link if not has_link[end] and end not in in_failover]
+    if not in_failover.isdisjoint(has_link):
+        return []
+    return [relay.names[end] for end in has_link if not has_link[end]]

@@ -61,7 +61,8 @@ class ForwardingFault(NamedTuple):
 class Adviser:
     """Adds repairs to the findings of one topology, within one search budget."""
 
-    def __init__(self, loaded: LoadedTopology, outcomes: Outcomes) -> None:
+    def __init__(self, loaded: LoadedTopology, outcomes: Outcomes, *, finds_repairs: bool = True) -> None:
+        self._finds_repairs = finds_repairs
         self._loaded = loaded
         self._outcomes = outcomes
         states = sum(analysed.class_outcome.states for analysed in outcomes.analysed)
@@ -85,6 +86,8 @@ class Adviser:
 
         In the second case, the finding's own help follows the edits. The help ends with any assumed versions.
         """
+        if not self._finds_repairs:
+            return draft
         # The search has its own budget, so it must not use the time of the check that found the fault.
         draft = with_timer_paused(partial(self._with_advice, draft, fault))
         traits = (self._edits.traits[step.arc] for path in fault.paths for step in path)
@@ -148,7 +151,7 @@ class Adviser:
         if relay.declared and self._safety.trusts_declarations:
             guarantee = "all declared traffic is still delivered"
         if relay.topology.colours_declared or relay.topology.tolerate is not None:
-            guarantee += " in normal operation"
+            guarantee += " in normal operation, but perhaps not if a broker or link fails"
         unless = ", unless you need the redundancy" if draft.code == "MOM802" else ""
         draft = replace(
             draft, help=f"{self._instructions(ordered)}{unless}; {guarantee}", repair=Repair(self._loaded.index, edits)

@@ -1,0 +1,34 @@
+"""Defines the root cause that several findings of a topology file share. `momlint.lint.causes` finds it."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from momlint.findings.locations import Related, Span
+
+
+class TextEdit(NamedTuple):
+    """Puts `text` in place of a `span` of a `file`."""
+
+    file: str
+    span: Span
+    text: str
+
+
+class RootCause(NamedTuple):
+    """What some findings have in common. Reports for people show one block for them all.
+
+    `line` is the entry or cell that needs the edit, with its label. It is None if no entry stands out, and `suspects`
+    then has those that the findings depend on. An empty `help` leaves the finding's own.
+
+    `edits` have passed a check of the whole topology, and `instruction` describes them with their line. `decision` says
+    why ``fix`` leaves them to the author, if it does. `stranded` names the brokers that the findings cut off.
+    """
+
+    line: Related | None
+    help: str = ""
+    edits: tuple[TextEdit, ...] = ()
+    instruction: str = ""
+    decision: str = ""
+    suspects: tuple[Related, ...] = ()
+    stranded: tuple[str, ...] = ()

@@ -1,0 +1,77 @@
+"""Words the root cause that some relaxations have shown."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.findings import Finding, Related, plainest_first
+from momlint.findings.root_causes import RootCause
+from momlint.lint.causes.relaxations.form import Relaxation, Tier
+from momlint.lint.causes.suspects import last_resort, link_advice, stranded_names
+from momlint.lint.causes.symptoms import FAULTS, Fault
+from momlint.lint.causes.trials import Checked, key_of
+
+if TYPE_CHECKING:
+    from momlint.lint.causes.symptoms import Estate
+
+_MAX_RIVALS: Final = 2
+
+
+class Repaired(NamedTuple):
+    """A relaxation that has passed its replay. `after` is its check of the whole topology, if it has had one."""
+
+    relaxation: Relaxation
+    after: Checked | None
+
+    def removes(self, finding: Finding) -> bool:
+        """Return whether the whole check lacks a finding."""
+        return self.after is not None and key_of(finding) not in self.after.faults
+
+
+def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[Finding]) -> RootCause:
+    """Return the cause of the findings that the first repair removes. With several repairs, it accuses no line."""
+    (relaxation, after), *rivals = repairs
+    assert after is not None
+    stranded = stranded_names(estate, findings)
+    advice = _advice(relaxation, relaxation.instruction, after)
+    if relaxation.tier is Tier.RESTORED and relaxation.changes_requirement:
+        # A new requirement is seldom the mistake, so the finding's own advice comes first.
+        advice = "; or ".join(filter(None, (plainest_first(findings)[0].help, relaxation.instruction)))
+        return RootCause(_labelled(relaxation, "the change requires this"), advice, stranded=stranded)
+    if relaxation.tier is Tier.RESTORED:
+        return RootCause(_labelled(relaxation, "the change causes this"), advice, stranded=stranded)
+    instruction = f"{relaxation.instruction} on line {relaxation.span.start.line}"
+    if not rivals and relaxation.tier is not Tier.GUESS:
+        line = _labelled(relaxation, "the likely cause" if relaxation.proviso else "the cause")
+        advice += last_resort(estate, findings)
+        lead = plainest_first(findings)[0]
+        if relaxation.proviso and FAULTS.get(lead.code) == (Fault.DELAY,):
+            advice += f"; otherwise {lead.help}"
+        return RootCause(line, advice, relaxation.edits, instruction, _decision(relaxation), stranded=stranded)
+    suspects = []
+    for repair in repairs[: 1 + _MAX_RIVALS]:
+        label = f"one repair: {repair.relaxation.instruction}" if repair.after else "this may be the cause too"
+        suspects.append(_labelled(repair.relaxation, label))
+    advice = f"no single line stands out; {_advice(relaxation, instruction, after)}"
+    if stranded and relaxation.tier is Tier.GUESS:
+        advice = f"{link_advice(estate, findings, stranded)}; or {_advice(relaxation, instruction, after)}"
+    decision = "other edits may repair it too"
+    return RootCause(None, advice, relaxation.edits, instruction, decision, tuple(suspects), stranded)
+
+
+def _advice(relaxation: Relaxation, instruction: str, after: Checked) -> str:
+    condition = f"if {relaxation.proviso}, " if relaxation.proviso else ""
+    outcome = "every requirement then holds" if after.holds else "that adds no other finding"
+    return f"{condition}{instruction}; {outcome}"
+
+
+def _labelled(relaxation: Relaxation, label: str) -> Related:
+    return Related(relaxation.file, relaxation.span, label)
+
+
+def _decision(relaxation: Relaxation) -> str:
+    """Return why only the author can make an edit, or nothing if ``fix`` can."""
+    if relaxation.changes_requirement:
+        return "`fix` never edits a requirement"
+    return f"only you know whether {relaxation.proviso}" if relaxation.proviso else ""

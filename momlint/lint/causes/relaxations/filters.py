@@ -1,0 +1,186 @@
+"""Relaxes the filters and prefixes of the nearest links, towards the topics that the file requires."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import takewhile
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.lint.causes.editing import as_yaml
+from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
+from momlint.lint.causes.symptoms import Fault
+from momlint.model.topology.syntaxes import SEPARATORS, Syntax
+from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+
+if TYPE_CHECKING:
+    from momlint.lint.causes.symptoms import Symptoms
+    from momlint.model.topology.written_nodes import WrittenNode
+
+#: The wildcard that matches the remaining levels.
+_REST: Final[dict[Syntax, str]] = {"mqtt": "#", "amqp": "#", "nats": ">", "jms": ">", "kafka": "*"}
+#: An entry tries this many topics, for this many of its filters.
+_MAX_TOPICS, _MAX_FILTERS = 2, 4
+
+
+class _Wanted(NamedTuple):
+    """The topic of an entry of ``topics`` and its name on arrival, as written."""
+
+    topic: str
+    arrives_as: str
+
+
+class _Filter(NamedTuple):
+    """An `item` of the ``topics`` of a link, and the node of its filter."""
+
+    item: Node
+    text: ScalarNode
+
+
+def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Yield wider filters and other prefixes for a loss, and narrower filters for a loop, duplicate or leak."""
+    estate = symptoms.estate
+    if not estate.is_bridged:
+        return
+    levels = _Levels(estate.topology.syntax)
+    lost = _lost_topics(symptoms) if Fault.LOSS in symptoms.faults and not symptoms.is_cut else []
+    for rating, entry in symptoms.near_links:
+        rated = Rated(estate.files, entry, rating)
+        if lost:
+            yield from _wider(rated, lost, levels)
+            yield from _prefixes(rated, lost, levels)
+        if Fault.EXCESS in symptoms.faults:
+            yield from _narrower(rated, _carried_topics(symptoms, entry), levels)
+
+
+class _Levels:
+    def __init__(self, syntax: Syntax) -> None:
+        self.separator, self.rest = SEPARATORS[syntax], _REST[syntax]
+
+    def shared(self, first: str, second: str) -> list[str]:
+        """Return the levels with which two filters start."""
+        pairs = zip(first.split(self.separator), second.split(self.separator), strict=False)
+        return [level for level, _ in takewhile(lambda pair: pair[0] == pair[1], pairs)]
+
+    def below(self, levels: Sequence[str]) -> str:
+        """Return the filter for all topics that start with some levels."""
+        return self.separator.join([*(level for level in levels if level != self.rest), self.rest])
+
+    def family(self, topic: str) -> str:
+        """Return the filter for all topics with the same first level."""
+        return self.below(topic.split(self.separator)[:1])
+
+
+def _filters(entry: WrittenNode) -> list[_Filter]:
+    listed, filters = entry.value("topics"), []
+    for item in getattr(listed, "items", ()):
+        keyed = item.get("filter") if isinstance(item, MappingNode) else None
+        text = item if keyed is None else keyed.value
+        if isinstance(text, ScalarNode):
+            filters.append(_Filter(item, text))
+    return filters
+
+
+def _wanted(entry: WrittenNode) -> _Wanted:
+    stated, arrival = entry.value("topic") or entry.key, entry.value("arrives_as")
+    topic = stated.text if isinstance(stated, ScalarNode) else ""
+    return _Wanted(topic, arrival.text if isinstance(arrival, ScalarNode) else topic)
+
+
+def _lost_topics(symptoms: Symptoms) -> list[_Wanted]:
+    topology = symptoms.estate.topology
+    names = [name for sample in symptoms.samples if sample.affected for name in sample.affected.topics[:1]]
+    lost = []
+    for entry in symptoms.estate.topics:
+        if any(topology.topics[topic].name in names for topic in entry.members):
+            lost.append(_wanted(entry))
+    # A subscription of the lists has no entry.
+    return lost[:_MAX_TOPICS] or [_Wanted(name, name) for name in names[:1]]
+
+
+def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Relaxation]:
+    listed, filters = rated.entry.value("topics"), _filters(rated.entry)
+    if not isinstance(listed, SequenceNode) or not filters:
+        return
+    for topic in dict.fromkeys(name for wanted in lost for name in wanted):
+        if any(each.text.text in (topic, levels.rest, levels.family(topic)) for each in filters):
+            continue
+        # Of two filters that start like the topic, the shorter has probably lost its end.
+        closest = max(filters, key=lambda each: (len(levels.shared(each.text.text, topic)), -len(each.text.text)))
+        if shared := levels.shared(closest.text.text, topic):
+            for wider in dict.fromkeys((topic, levels.below(shared))):
+                if wider != closest.text.text:
+                    yield rated.raised(1).replacing(Tier.OMISSION, closest.text.span, as_yaml(wider))
+        for added in dict.fromkeys((topic, levels.family(topic))):
+            edits = rated.files.with_item(rated.entry.file, listed, as_yaml(added))
+            span = listed.span if listed.start_line == listed.end_line else filters[-1].item.span
+            yield from rated.editing(Tier.OMISSION, span, edits, f"add the filter `{added}`")
+    if not any(isinstance(each.item, MappingNode) and len(each.item.entries) > 1 for each in filters):
+        yield from rated.removing(Tier.GUESS, rated.entry.node, "topics")
+
+
+def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Relaxation]:
+    """Yield the prefix that turns a lost topic into its name on arrival, or that another filter of the link has."""
+    filters = _filters(rated.entry)[:_MAX_FILTERS]
+    for topic, arrival in lost:
+        if not filters and topic != arrival and arrival.endswith(topic):
+            renaming = f"[{{filter: {as_yaml(topic)}, add: {as_yaml(arrival.removesuffix(topic))}}}]"
+            yield from rated.setting(Tier.OMISSION, rated.entry.node, "topics", renaming)
+        for each in filters:
+            if not levels.shared(each.text.text, topic) and each.text.text != levels.rest:
+                continue
+            for key, longer, shorter in (("add", arrival, topic), ("strip", topic, arrival)):
+                prefixes = [longer.removesuffix(shorter)] if longer != shorter and longer.endswith(shorter) else []
+                if prefixes:
+                    prefixes[:0] = [text for other in filters if other is not each for text in _prefix(other, key)]
+                for prefix in dict.fromkeys(prefixes):
+                    yield from _with_prefix(rated, each, key, prefix)
+                if topic == arrival:
+                    yield from rated.removing(Tier.OMISSION, each.item, key)
+
+
+def _prefix(link_filter: _Filter, key: str) -> list[str]:
+    entry = link_filter.item.get(key) if isinstance(link_filter.item, MappingNode) else None
+    return [entry.value.text] if entry is not None and isinstance(entry.value, ScalarNode) else []
+
+
+def _with_prefix(rated: Rated, link_filter: _Filter, key: str, prefix: str) -> Iterator[Relaxation]:
+    if not isinstance(link_filter.item, MappingNode):
+        mapping = f"{{filter: {as_yaml(link_filter.text.text)}, {key}: {as_yaml(prefix)}}}"
+        yield rated.replacing(Tier.OMISSION, link_filter.item.span, mapping)
+    elif _prefix(link_filter, key) != [prefix]:
+        yield from rated.setting(Tier.SLIP, link_filter.item, key, as_yaml(prefix))
+
+
+def _carried_topics(symptoms: Symptoms, link_entry: WrittenNode) -> list[str]:
+    """Return the topics that are published at the start of the entry's links, or wanted at their end."""
+    topology = symptoms.estate.topology
+    links = [topology.links[number] for number in link_entry.members]
+    tails = {link.tail for link in links} | {link.head for link in links if not link.one_way}
+    heads = {link.head for link in links} | {link.tail for link in links if not link.one_way}
+    carried = []
+    for entry in symptoms.estate.topics:
+        topics = [topology.topics[number] for number in entry.members]
+        if any(not tails.isdisjoint(topic.publishers) for topic in topics):
+            carried.append(_wanted(entry).topic)
+        elif any(not heads.isdisjoint(topic.subscribers) for topic in topics):
+            carried.append(_wanted(entry).arrives_as)
+    carried += [interest.filter for interest in topology.publications or () if interest.broker in tails]
+    carried += [interest.filter for interest in topology.subscriptions or () if interest.broker in heads]
+    return list(dict.fromkeys(carried))
+
+
+def _narrower(rated: Rated, carried: Sequence[str], levels: _Levels) -> Iterator[Relaxation]:
+    filters = _filters(rated.entry)
+    if not filters and carried and len(carried) <= _MAX_FILTERS:
+        narrow = "[" + ", ".join(map(as_yaml, carried)) + "]"
+        yield from rated.raised(-1).setting(Tier.OMISSION, rated.entry.node, "topics", narrow)
+    written = {each.text.text for each in filters}
+    for each in filters[:_MAX_FILTERS]:
+        start = each.text.text.removesuffix(levels.rest)
+        if start == each.text.text:
+            continue
+        within = [topic for topic in carried if topic.startswith(start) and topic not in written]
+        for topic in within[:_MAX_TOPICS]:
+            for narrower in dict.fromkeys((topic, levels.family(topic))):
+                if narrower.startswith(start) and narrower not in written:
+                    yield rated.raised(1).replacing(Tier.OMISSION, each.text.span, as_yaml(narrower))

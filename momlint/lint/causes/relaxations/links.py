@@ -1,0 +1,173 @@
+"""Relaxes the direction, the standbys, the hop limit and the other keys of the nearest links."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from momlint.base.name_patterns import NamePattern
+from momlint.findings import Span
+from momlint.findings.root_causes import TextEdit
+from momlint.lint.causes.editing import as_yaml, scalars_in
+from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
+from momlint.lint.causes.relaxations.slots import Slots
+from momlint.lint.causes.symptoms import Fault
+from momlint.lint.near_misses import NearMiss, Replacement
+from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+
+if TYPE_CHECKING:
+    from momlint.lint.causes.symptoms import Symptoms
+    from momlint.model.topology.written_nodes import WrittenNode
+
+#: The keys that a link may have lost, although a similar entry has them, by the fault that follows.
+_SHARED_KEYS: Final = {
+    Fault.LOSS: ("alternatives", "counter", "max_hops", "demand_hops"),
+    Fault.EXCESS: ("connection", "counter", "max_hops"),
+    Fault.DELAY: ("cost",),
+}
+_MAX_SIMILAR: Final = 2
+_DEDUPLICATES: Final = "the receiver drops a second copy"
+
+
+def ends_of(entry: WrittenNode) -> list[Node]:
+    """Return the two written ends of a link, or none if it has another shape."""
+    between = entry.node if isinstance(entry.node, SequenceNode) else entry.value("between")
+    ends = between.items if isinstance(between, SequenceNode) else [entry.value("from"), entry.value("to")]
+    known = [end for end in ends if end is not None]
+    return known if len(known) == 2 else []
+
+
+def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Yield the edits of each near entry of ``links``."""
+    estate, faults = symptoms.estate, symptoms.faults
+    for rating, entry in symptoms.near_links:
+        rated = Rated(estate.files, entry, rating)
+        if not ends_of(entry):
+            continue
+        yield from _directions(rated, symptoms)
+        yield from _keys_of_similar_entries(rated, symptoms)
+        if estate.is_bridged:
+            yield from _hop_limits(rated, symptoms)
+        if estate.is_bridged and Fault.LOSS in faults:
+            yield from _standbys(rated, symptoms)
+        if estate.is_bridged and Fault.EXCESS in faults:
+            if estate.topology.may_lose_brokers:
+                yield from _as_standbys(rated)
+            # Where other links have the key, this one has probably lost it.
+            is_usual = entry.value("deduplicated") or any(link.deduplicated for link in estate.topology.links)
+            tier = Tier.OMISSION if is_usual else Tier.GUESS
+            if is_usual or estate.topology.tolerate is not None:
+                yield from rated.setting(tier, entry.node, "deduplicated", "true", _DEDUPLICATES)
+
+
+def _directions(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    files, file, node = rated.files, rated.entry.file, rated.entry.node
+    tail, head = ends_of(rated.entry)
+    if tail.start_line != tail.end_line or head.start_line != head.end_line:
+        return
+    first, second = files.text_at(file, tail.span), files.text_at(file, head.span)
+    source = node.get("from") if isinstance(node, MappingNode) else None
+    if source is not None:
+        span = Span(source.span.start, head.span.end) if source.key.start_line == head.start_line else source.span
+        span = span if span.start < span.end else source.span
+        if symptoms.estate.is_bridged and Fault.LOSS in symptoms.faults:
+            swap = TextEdit(file, tail.span, second), TextEdit(file, head.span, first)
+            for swapping in rated.editing(Tier.SLIP, span, swap, "swap `from` and `to`"):
+                yield swapping._replace(correction=_swapped_names(file, tail, head))
+        if Fault.EXCESS not in symptoms.faults and (removal := files.without_key(file, node, "to")):
+            between = f"between: [{_in_brackets(tail, first)}, {_in_brackets(head, second)}]"
+            tier = Tier.OMISSION if symptoms.estate.is_bridged else Tier.SLIP
+            edits = (TextEdit(file, source.span, between), *removal)
+            yield from rated.editing(tier, span, edits, f"make the link two-way, with `{between}`")
+    elif Fault.EXCESS in symptoms.faults and isinstance(node, MappingNode) and (ends := node.get("between")):
+        separator = (
+            ", " if files.text_at(file, node.span).startswith("{") else files.line_break(file) + " " * node.start_column
+        )
+        for start, end in ((first, second), (second, first)):
+            edit = TextEdit(file, ends.span, f"from: {start}{separator}to: {end}")
+            instruction = f"make the link one-way, with `from: {start}` and `to: {end}`"
+            yield from rated.editing(Tier.OMISSION, ends.span, (edit,), instruction)
+
+
+def _swapped_names(file: str, tail: Node, head: Node) -> NearMiss | None:
+    """Return the swap of two ends as a correction, if both are plain names."""
+    if not (isinstance(tail, ScalarNode) and isinstance(head, ScalarNode) and tail.plain and head.plain):
+        return None
+    replacements = sorted((Replacement(tail.span, tail.text, head.text), Replacement(head.span, head.text, tail.text)))
+    return NearMiss("direction", file, tuple(replacements))
+
+
+def _in_brackets(end: Node, written: str) -> str:
+    return as_yaml(end.text) if isinstance(end, ScalarNode) and end.plain else written
+
+
+def _hop_limits(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    for key in ("max_hops", "demand_hops"):
+        limit = rated.entry.value(key)
+        if isinstance(limit, ScalarNode) and limit.text.isdecimal():
+            hops = int(limit.text)
+            others = [hops + 1, 2 * hops + 1] if Fault.LOSS in symptoms.faults else [hops - 1]
+            for other in filter(None, others):
+                yield from rated.setting(Tier.OMISSION, rated.entry.node, key, str(other))
+
+
+def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Let an end that has failed move to the brokers whose names differ from it in one part."""
+    if rated.entry.value("alternatives") is not None:
+        return
+    estate = symptoms.estate
+    failed = [estate.names[broker] for failure in symptoms.failures for broker in sorted(failure.brokers)]
+    for end in ends_of(rated.entry):
+        if not isinstance(end, ScalarNode):
+            continue
+        pattern = NamePattern.parse(end.text, {})
+        if any(pattern.match(name) is not None for name in failed):
+            for siblings in Slots(estate).sibling_patterns(end.text):
+                standbys = f"{{{as_yaml(end.text)}: [{as_yaml(siblings)}]}}"
+                yield from rated.setting(Tier.OMISSION, rated.entry.node, "alternatives", standbys)
+
+
+def _as_standbys(rated: Rated) -> Iterator[Relaxation]:
+    """Link only the first broker of a list, and let the link move to the others if that one fails."""
+    files, file, node = rated.files, rated.entry.file, rated.entry.node
+    ends = ends_of(rated.entry)
+    for end in ends:
+        names = [as_yaml(name.text) for name in scalars_in(end) if "*" not in name.text]
+        if (
+            not isinstance(end, SequenceNode)
+            or not 1 < len(names) == len(end.items)
+            or rated.entry.value("alternatives")
+        ):
+            continue
+        standbys = f"{{{names[0]}: [{', '.join(names[1:])}]}}"
+        edits = (TextEdit(file, end.span, names[0]), *files.with_key(file, node, "alternatives", standbys))
+        if isinstance(node, SequenceNode):
+            between = ", ".join(names[0] if other is end else files.text_at(file, other.span) for other in ends)
+            edits = (TextEdit(file, node.span, f"{{between: [{between}], alternatives: {standbys}}}"),)
+        instruction = f"link only `{names[0]}`, and add `alternatives: {standbys}`"
+        yield from rated.editing(Tier.OMISSION, end.span, edits, instruction, "one connection at a time is enough")
+
+
+def _keys_of_similar_entries(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Take a value from the entries that share the most ends with this one, and then from the closest."""
+    own_ends = _end_texts(rated.entry)
+
+    def difference(other: WrittenNode) -> tuple[int, int]:
+        return -len(own_ends & _end_texts(other)), abs(other.node.start_line - rated.entry.node.start_line)
+
+    others = [other for other in symptoms.estate.links if other is not rated.entry]
+    for other in sorted(others, key=difference)[:_MAX_SIMILAR]:
+        shared = len(own_ends & _end_texts(other))
+        for fault, keys in _SHARED_KEYS.items():
+            for key in keys:
+                value = other.value(key)
+                if fault not in symptoms.faults or not shared or value is None or value.start_line != value.end_line:
+                    continue
+                if key in ("alternatives", "connection") and _end_texts(other) != own_ends:
+                    continue
+                written = rated.files.text_at(other.file, value.span)
+                yield from rated.raised(shared / 2).setting(Tier.OMISSION, rated.entry.node, key, written)
+
+
+def _end_texts(entry: WrittenNode) -> set[str]:
+    return {scalar.text for end in ends_of(entry) for scalar in scalars_in(end)}

@@ -1,0 +1,134 @@
+"""Relaxes the selectors at the ends of links, in ``alternatives`` and in ``takeover``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from momlint.base.name_patterns import VARIABLE
+from momlint.lint.causes.editing import as_yaml, scalars_in
+from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
+from momlint.lint.causes.relaxations.links import ends_of
+from momlint.lint.causes.relaxations.slots import Slot, Slots
+from momlint.lint.causes.symptoms import Fault
+from momlint.model.topology.written_nodes import written_values
+from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
+
+if TYPE_CHECKING:
+    from momlint.lint.causes.symptoms import Symptoms
+
+#: A wildcard replaces a word of a name only if the brokers have at most this many values there.
+_MAX_SIBLINGS: Final = 4
+#: A slot tries this many other values.
+_MAX_VALUES: Final = 2
+#: In a file with at most this many entries of ``links``, a distant one may also be the one that omits a broker.
+_FEW_ENTRIES: Final = 40
+#: A wider selector may make this many links, or four times those of the topology.
+_MAX_LINKS: Final = 2_000
+
+
+def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Yield wider selectors for a loss, and narrower ones for the other faults."""
+    estate = symptoms.estate
+    variants = _Variants(symptoms)
+    entries = [Rated(estate.files, entry, rating) for rating, entry in symptoms.near_links]
+    if symptoms.stranded and len(estate.links) <= _FEW_ENTRIES:
+        near = {id(rated.entry) for rated in entries}
+        entries += [Rated(estate.files, entry, 0.0) for entry in estate.links if id(entry) not in near]
+    has_failed_broker = any(failure.brokers for failure in symptoms.failures)
+    for rated in entries:
+        for end in ends_of(rated.entry):
+            yield from variants.of(rated, end)
+        standbys = rated.entry.value("alternatives")
+        if isinstance(standbys, MappingNode) and rated.rating:
+            for _, targets in standbys.pairs():
+                yield from variants.of(rated.raised(has_failed_broker), targets, are_targets=True)
+    if has_failed_broker or any(sample.code == "MOM409" for sample in symptoms.samples):
+        for takeover in written_values(estate.loaded, "failures", "takeover"):
+            if isinstance(takeover.node, MappingNode):
+                for _, targets in takeover.node.pairs():
+                    for relaxation in variants.of(Rated(estate.files, takeover, 0.5), targets, are_targets=True):
+                        yield relaxation._replace(changes_requirement=True)
+
+
+class _Variants:
+    def __init__(self, symptoms: Symptoms) -> None:
+        self._symptoms = symptoms
+        self._slots = Slots(symptoms.estate)
+        self._widens = not symptoms.faults.isdisjoint((Fault.LOSS, Fault.DELAY))
+        self._narrows = not symptoms.faults.isdisjoint((Fault.EXCESS, Fault.DELAY))
+
+    def of(self, rated: Rated, selectors: Node, *, are_targets: bool = False) -> Iterator[Relaxation]:
+        """Yield the variants of a selector, or of a list of them."""
+        if isinstance(selectors, SequenceNode) and rated.rating:
+            yield from self._of_list(rated, selectors)
+        written = rated.files.text_at(rated.entry.file, rated.entry.node.span)
+        variables = list(dict.fromkeys(match[0] for match in VARIABLE.finditer(written)))
+        for selector in scalars_in(selectors):
+            for position, slot in enumerate(self._slots.of(selector.text)):
+                for tier, text, bonus in self._in_slot(rated, selector, slot, variables):
+                    is_any_broker = not any(map(str.isalnum, slot.filled(text)))
+                    if (rated.rating or bonus > 0) and not is_any_broker:
+                        # A standby is no link, so another one gives nothing up.
+                        own_tier = Tier.OMISSION if are_targets else tier
+                        adjusted = rated.raised(bonus - position / 10)
+                        yield adjusted.replacing(own_tier, selector.span, as_yaml(slot.filled(text)))
+
+    def _in_slot(
+        self, rated: Rated, selector: ScalarNode, slot: Slot, variables: list[str]
+    ) -> Iterator[tuple[Tier, str, float]]:
+        """Yield each other text for a slot, with its tier and a bonus if it reaches a broker that is cut off."""
+        symptoms, values = self._symptoms, self._slots.values(slot)
+        if len(values) < 2 and slot.text in values:
+            return
+        others = [value for value in values if value != slot.text]
+        others.sort(key=lambda value: -max(map(symptoms.weight, values[value])))
+        reaches = [value for value in others if not symptoms.stranded.keys().isdisjoint(values[value])]
+        bonus = 2.0 if reaches and slot.is_literal else 0.0
+        lines = range(rated.entry.node.span.start.line, rated.entry.node.span.end.line + 1)
+        is_suspicious = any((rated.entry.file, line) in symptoms.suspicious for line in lines)
+        if slot.is_literal or (slot.text == "*" and (self._narrows or is_suspicious)):
+            for variable in variables:
+                if variable not in selector.text and self._may_bind(rated, variable, values):
+                    yield Tier.OMISSION, variable, bonus
+        is_family = slot.is_declared or len(values) <= _MAX_SIBLINGS
+        most_links = max(_MAX_LINKS, 4 * len(symptoms.estate.topology.links))
+        # In place of a variable, a wildcard would join brokers that the author has kept apart.
+        if self._widens and slot.is_literal and is_family and len(rated.entry.members) * len(values) <= most_links:
+            yield Tier.OMISSION, "*", bonus
+        if slot.text == "*" and self._narrows:
+            yield from ((Tier.OMISSION, value, -0.5) for value in sorted(values)[:_MAX_VALUES])
+        if slot.is_literal and rated.rating:
+            for value in others[: _MAX_VALUES * (2 if is_suspicious else 1)]:
+                yield (Tier.SLIP if is_suspicious else Tier.GUESS), value, 2.0 * (value in reaches)
+
+    def _may_bind(self, rated: Rated, variable: str, values: dict[str, list[int]]) -> bool:
+        """Return whether a variable of the entry has a value that brokers have in a slot."""
+        estate = self._symptoms.estate
+        for link in rated.entry.members[:1]:
+            match = estate.loaded.origins.match_at(estate.topology.links[link].place)
+            value = (match.values or {}).get(variable.strip("{}")) if match else None
+            if value is not None:
+                return value in values
+        return True
+
+    def _of_list(self, rated: Rated, selectors: SequenceNode) -> Iterator[Relaxation]:
+        file, listed = rated.entry.file, list(scalars_in(selectors))
+        if self._widens and listed:
+            for sibling in self._missing_siblings([selector.text for selector in listed]):
+                edits = rated.files.with_item(file, selectors, as_yaml(sibling))
+                adjusted = rated.raised(0.1)
+                yield from adjusted.editing(Tier.OMISSION, selectors.span, edits, f"add `{sibling}` to this list")
+        if Fault.EXCESS in self._symptoms.faults and len(listed) == len(selectors.items) <= _MAX_SIBLINGS:
+            for index, selector in enumerate(listed):
+                edits = rated.files.without_item(file, selectors, index)
+                yield from rated.editing(Tier.GUESS, selector.span, edits, f"remove `{selector.text}` from this list")
+
+    def _missing_siblings(self, listed: list[str]) -> list[str]:
+        failed = {broker for failure in self._symptoms.failures for broker in failure.brokers}
+        siblings = []
+        for slot in self._slots.of(listed[-1])[:1]:
+            for value, brokers in self._slots.values(slot).items():
+                if slot.is_literal and slot.filled(value) not in listed and not failed.issuperset(brokers):
+                    siblings.append((-max(map(self._symptoms.weight, brokers)), slot.filled(value)))
+        return [sibling for _, sibling in sorted(siblings)[: _MAX_VALUES + 1]]

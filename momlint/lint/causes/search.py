@@ -1,0 +1,188 @@
+"""Tries the relaxations in order, and picks those that stand out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import groupby
+from typing import TYPE_CHECKING, Final
+
+from momlint.findings import Finding, Severity
+from momlint.lint.causes.explaining import Repaired, cause_from
+from momlint.lint.causes.relaxations import restored
+from momlint.lint.causes.relaxations.form import Relaxation, Tier
+from momlint.lint.causes.relaxations.listing import relaxations_for
+from momlint.lint.causes.removals import Removal
+from momlint.lint.causes.suspects import add_suspects
+from momlint.lint.causes.symptoms import FAULTS, Estate, Symptoms, is_about_input
+from momlint.lint.causes.trials import Replay, Trials, key_of
+from momlint.lint.corrections import UNDELIVERED, Correction, Corrector, at_correction
+from momlint.lint.selection import FindingFilter
+
+if TYPE_CHECKING:
+    from momlint.analysers.interface import FleetServices
+    from momlint.lint.options import Options
+    from momlint.lint.results import FileResult
+    from momlint.readers.inputs.opened import Opened
+
+#: The search looks for this many causes in one file.
+_MAX_CAUSES: Final = 3
+#: After one relaxation has passed, this many others of its tier get a replay, if they have this share of its rating.
+_MAX_RIVALS, _RIVAL_SHARE = 6, 0.6
+
+
+def find_root_causes(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    """Give the reported errors and warnings of a topology file their root causes."""
+    selection = FindingFilter(options, result.suppressions)
+    unexplained = {
+        index: finding
+        for index, finding in enumerate(result.findings)
+        if finding.severity is not Severity.NOTE and not selection.hides(finding)
+    }
+    estate = Estate(opened.topologies[0])
+    search = _Search(estate, opened, options, result)
+    for _ in range(_MAX_CAUSES):
+        findings = list(unexplained.values())
+        repairs = search.repairs(findings)
+        if not repairs:
+            break
+        explained = {index: finding for index, finding in unexplained.items() if repairs[0].removes(finding)}
+        cause = cause_from(estate, repairs, list(explained.values()))
+        for index, finding in explained.items():
+            result.findings[index] = replace(search.at_correction(finding, repairs), root_cause=cause)
+            del unexplained[index]
+    changed = add_suspects(estate, unexplained)
+    if search.removal is not None:
+        changed |= search.removal.reworded(unexplained)
+    for index, finding in changed.items():
+        result.findings[index] = finding
+    return result
+
+
+class _Search:
+    """Searches one topology. All its causes share the budget of the trials."""
+
+    def __init__(self, estate: Estate, opened: Opened, options: Options, result: FileResult) -> None:
+        self._estate, self._former = estate, options.former
+        self._corrector = Corrector(opened, options)
+        self._trials = Trials(estate, opened, options, result)
+        #: The repairs that the latest findings carry themselves.
+        self.removal: Removal | None = None
+        self._has_suppressions = bool(result.suppressions)
+        #: The relaxation that has passed both checks, while the search looks for its rivals.
+        self._passed: Relaxation | None = None
+
+    def repairs(self, findings: Sequence[Finding]) -> list[Repaired]:
+        """Return the relaxations of different lines that remove the most findings. The first has had a whole check."""
+        if not any(finding.severity is Severity.ERROR or finding.code in FAULTS for finding in findings):
+            return []
+        symptoms = Symptoms(self._estate, findings)
+        undone = restored.relaxations(symptoms, self._former, self._corrector.required) if self._former else []
+        # One error of input is at its own line, and a large estate answers before any check.
+        is_searched = bool(symptoms.samples) or (len(findings) > 1 and self._trials.is_small)
+        if len(undone) == 1 and (repair := self._verified(undone[0], findings)):
+            return [repair]
+        self.removal = Removal(self._estate.topology, findings, self._trials)
+        if self._trials.is_exhausted or not (undone or is_searched):
+            return []
+        replay = Replay(self._trials, symptoms)
+        relaxations = [*undone, *(relaxations_for(symptoms, findings, self._corrector) if is_searched else ())]
+        likely = [relaxation for relaxation in relaxations if relaxation.tier is not Tier.GUESS]
+        partial: list[tuple[int, Relaxation]] = []
+        if repairs := self._complete(replay, likely, findings, partial):
+            return repairs
+        if self.removal.is_available and self.removal.is_safe():
+            return []  # The findings have a repair of their own, which is no guess.
+        if repairs := self._complete(replay, relaxations[len(likely) :], findings, []):
+            return repairs
+        # The file may have several mistakes. A number that repairs only a part is probably right, though.
+        for _, relaxation in sorted(partial, key=lambda pair: pair[0]):
+            repair = None if relaxation.proviso else self._verified(relaxation, findings)
+            if repair is not None and _is_separate(repair, findings):
+                return [repair]
+        return []
+
+    def _complete(
+        self,
+        replay: Replay,
+        relaxations: Sequence[Relaxation],
+        findings: Sequence[Finding],
+        partial: list[tuple[int, Relaxation]],
+    ) -> list[Repaired]:
+        """Return the first relaxation that leaves no fault in its replay and passes a whole check, with its rivals."""
+        for _, tier in groupby(relaxations, key=lambda each: (each.tier, each.changes_requirement)):
+            passing = self._passing(replay, list(tier), partial)
+            for relaxation in passing:
+                if repair := self._verified(relaxation, findings):
+                    return [repair, *self._rivals(repair, passing, findings)]
+                if not self._trials.may_check:
+                    return []
+                if (refused := self._trials.in_full(relaxation.edits)) is not None:
+                    replay.learn(refused)
+        return []
+
+    def at_correction(self, finding: Finding, repairs: Sequence[Repaired]) -> Finding:
+        """Move an undelivered message to a misspelt word or to swapped ends, as `momlint.lint.corrections` would."""
+        corrections = []
+        for relaxation, after in repairs:
+            if (miss := relaxation.correction) is not None and after is not None:
+                _, old, new = miss.replacements[0]
+                is_in_use = miss.kind == "spelling" and not self._corrector.near_misses.is_stray(old, new)
+                corrections.append(Correction(miss, (), len(after.faults), relaxation.changes_requirement, is_in_use))
+        if finding.code != UNDELIVERED or not corrections or self._has_suppressions:
+            return finding
+        return at_correction(finding, corrections, self._corrector.required)
+
+    def _passing(
+        self, replay: Replay, tier: Sequence[Relaxation], partial: list[tuple[int, Relaxation]]
+    ) -> Iterator[Relaxation]:
+        """Yield the relaxations that leave no fault in a replay. Add those that leave fewer faults to `partial`."""
+        self._passed = None
+        rivals = 0
+        for relaxation in tier:
+            can_be_confirmed = self._passed is not None or self._trials.may_check
+            if self._trials.is_exhausted or rivals == _MAX_RIVALS or not can_be_confirmed:
+                return
+            if self._passed is not None:
+                if relaxation.line == self._passed.line or relaxation.rating < _RIVAL_SHARE * self._passed.rating:
+                    continue
+                rivals += 1
+            faults = replay.faults_after(relaxation.edits)
+            if faults == 0:
+                yield relaxation
+            elif faults is not None:
+                partial.append((faults, relaxation))
+
+    def _rivals(self, repair: Repaired, passing: Iterator[Relaxation], findings: Sequence[Finding]) -> list[Repaired]:
+        if repair.relaxation.tier is Tier.RESTORED:
+            return []
+        self._passed = repair.relaxation
+        rivals: dict[object, Repaired] = {}
+        for relaxation in passing:
+            if relaxation.line not in rivals:
+                checked = self._trials.in_full(relaxation.edits)
+                if checked is None:
+                    rivals[relaxation.line] = Repaired(relaxation, None)
+                elif self._verified(relaxation, findings):
+                    rivals[relaxation.line] = Repaired(relaxation, checked)
+        return list(rivals.values())
+
+    def _verified(self, relaxation: Relaxation, findings: Sequence[Finding]) -> Repaired | None:
+        """Return a relaxation if a check of the whole topology shows that it removes a finding and breaks nothing."""
+        before, after = self._trials.before, self._trials.in_full(relaxation.edits)
+        if after is None or not after.improves_on(before):
+            return None
+        if relaxation.tier is not Tier.RESTORED and after.routes < before.routes:
+            return None
+        # An unused filter is easy to remove, so it counts only if nothing else is wrong.
+        main = [finding for finding in findings if finding.code in FAULTS or is_about_input(finding)] or findings
+        if all(key_of(finding) in after.faults for finding in main):
+            return None
+        return Repaired(relaxation, after)
+
+
+def _is_separate(repair: Repaired, findings: Sequence[Finding]) -> bool:
+    """Return whether the findings that a repair leaves are about other requirements than those that it removes."""
+    faults = [finding for finding in findings if finding.code in FAULTS]
+    removed = {(finding.code, finding.concerns) for finding in faults if repair.removes(finding)}
+    return removed.isdisjoint((finding.code, finding.concerns) for finding in faults if not repair.removes(finding))

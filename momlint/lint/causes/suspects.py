@@ -1,0 +1,147 @@
+"""Groups the findings that no relaxation removes, and shows the entries that they depend on. It accuses no line.
+
+Findings belong together if they cut off the same brokers, or brokers of the same entry. Their suspects are the entries
+of the links that cross the cut. The suspect of an exceeded latency budget is the slowest link of its path.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final
+
+import networkx as nx
+
+from momlint.analysers.unprotected import with_uplink_advice
+from momlint.base.phrasing import listed
+from momlint.base.spelling import WORD
+from momlint.findings import Finding, Related, plainest_first
+from momlint.findings.root_causes import RootCause
+from momlint.lint.causes.symptoms import FAULTS, Fault
+from momlint.model.topology.written_nodes import value_place
+
+if TYPE_CHECKING:
+    from momlint.lint.causes.symptoms import Estate
+
+#: The searches for cuts follow at most this many links, and this many for each link of the topology.
+_BASE_STEPS, _STEPS_PER_LINK = 200_000, 20
+_MAX_SUSPECTS: Final = 2
+#: The rules whose own advice also says how to accept the cut.
+_ACCEPTABLE: Final = frozenset({"MOM203", "MOM506", "MOM510"})
+
+
+def stranded_names(estate: Estate, findings: Sequence[Finding]) -> tuple[str, ...]:
+    """Return the brokers that the findings cut off, in the order of the file."""
+    stranded = _innermost(_stranded(estate, finding) for finding in findings)
+    return tuple(estate.names[broker] for broker in sorted(stranded))
+
+
+def _innermost(sides: Iterable[Sequence[int]]) -> set[int]:
+    """Join the smallest sides that do not overlap. In a one-way ring, each larger side has the end of the gap too."""
+    brokers: set[int] = set()
+    for side in sorted(sides, key=len):
+        if brokers.isdisjoint(side):
+            brokers.update(side)
+    return brokers
+
+
+def _stranded(estate: Estate, finding: Finding) -> Sequence[int]:
+    graph = estate.graph
+    if finding.code == "MOM203":
+        return [graph.numbers[str(finding.data["broker"])]]
+    if Fault.LOSS not in FAULTS.get(finding.code, ()):
+        return ()
+    if graph.steps > _BASE_STEPS + _STEPS_PER_LINK * len(estate.topology.links):
+        return ()
+    return graph.reach(finding, graph.failure_of(finding)).stranded
+
+
+def add_suspects(estate: Estate, findings: Mapping[int, Finding]) -> dict[int, Finding]:
+    """Return those of the findings that get a root cause, by the same index."""
+    explained = {}
+    for indices, stranded in _by_cut(estate, findings):
+        members = [findings[index] for index in indices]
+        cause = _missing_link(estate, members, stranded)
+        indices += [index for index, finding in findings.items() if _is_starved(finding, members)]
+        explained |= {index: replace(findings[index], root_cause=cause) for index in indices}
+    slow: dict[Related, RootCause] = {}
+    for index, finding in findings.items():
+        if index not in explained and (suspect := _slowest_link(estate, finding)):
+            cause = RootCause(None, suspects=(suspect,))
+            explained[index] = replace(finding, root_cause=slow.setdefault(replace(suspect, message=""), cause))
+    return explained
+
+
+def _by_cut(estate: Estate, findings: Mapping[int, Finding]) -> Iterator[tuple[list[int], set[int]]]:
+    """Yield the indices of each group of findings, and the brokers that they cut off."""
+    entry_of = {broker: position for position, entry in enumerate(estate.brokers) for broker in entry.members}
+    cuts = {index: _stranded(estate, finding) for index, finding in findings.items()}
+    joined: nx.Graph[tuple[str, int]] = nx.Graph()
+    for index, stranded in cuts.items():
+        for broker in filter(entry_of.__contains__, stranded):
+            joined.add_edge(("finding", index), ("entry", entry_of[broker]))
+    for component in nx.connected_components(joined):
+        indices = sorted(index for kind, index in component if kind == "finding")
+        yield indices, _innermost(cuts[index] for index in indices)
+
+
+def _is_starved(finding: Finding, losses: Sequence[Finding]) -> bool:
+    """Return whether a finding is an unused filter for the first level of a topic that never arrives."""
+    if finding.code != "MOM805":
+        return False
+    lost = (str(loss.data.get("topic", "")) for loss in losses if loss.code == "MOM803")
+    return WORD.findall(str(finding.data.get("filter")))[:1] in (WORD.findall(topic)[:1] for topic in lost)
+
+
+def last_resort(estate: Estate, findings: Sequence[Finding]) -> str:
+    """Return the way to promise less, to follow other advice. It must not hide the missing link of a standby."""
+    lead = plainest_first(findings)[0]
+    stranded = _stranded(estate, lead)
+    failure, takeover = estate.graph.failure_of(lead), estate.topology.takeover
+    targets = {target for broker in failure.brokers & takeover.keys() for target in takeover[broker].brokers}
+    has_failover = not targets.isdisjoint(estate.graph.ends_of(lead, failure) or ())
+    if has_failover or len(stranded) != 1 or any(finding.code != "MOM502" for finding in findings):
+        return ""
+    return with_uplink_advice("", [estate.names[stranded[0]]])
+
+
+def _missing_link(estate: Estate, findings: Sequence[Finding], stranded: set[int]) -> RootCause:
+    names = tuple(estate.names[broker] for broker in sorted(stranded))
+    crossing: dict[tuple[str, int], Related] = {}
+    for link in estate.topology.links:
+        if (link.tail in stranded) != (link.head in stranded) and len(crossing) < _MAX_SUSPECTS:
+            file, span, _ = estate.loaded.locate(link.place)
+            crossing.setdefault(
+                (file, span.start.line), Related(file, span, "this link crosses the cut", is_critical=True)
+            )
+    suspects = list(crossing.values())
+    if not suspects:
+        file, span, _ = estate.loaded.locate(estate.topology.brokers[min(stranded)].place.key)
+        suspects.append(Related(file, span, f"no link joins `{names[0]}` to the others"))
+    return RootCause(None, link_advice(estate, findings, names), suspects=tuple(suspects), stranded=names)
+
+
+def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[str]) -> str:
+    """Return the advice for brokers that lack a link."""
+    if all(finding.code in _ACCEPTABLE for finding in findings):
+        return plainest_first(findings)[0].help
+    needs = "needs" if len(stranded) == 1 else "need"
+    return f"{listed(stranded)} {needs} a further link to the rest of the network{last_resort(estate, findings)}"
+
+
+def _slowest_link(estate: Estate, finding: Finding) -> Related | None:
+    budget = finding.data.get("allowed_ms")
+    if finding.witness is None or budget is None:
+        return None
+    graph, links = estate.graph, estate.topology.links
+    walk = [graph.numbers[name] for name in finding.witness.walk if name in graph.numbers]
+    hops = []
+    for tail, head in pairwise(walk):
+        parallel = [number for neighbour, number in graph.inward[head] if neighbour == tail]
+        hops += sorted(parallel, key=lambda number: links[number].latency_ms)[:1]
+    slowest = max((links[number] for number in hops), key=lambda link: link.latency_ms, default=None)
+    if slowest is None or not slowest.latency_ms:
+        return None
+    file, span, _ = estate.loaded.locate(value_place(slowest.place, "latency_ms"))
+    return Related(file, span, f"the slowest link takes {slowest.latency_ms:g} ms, and the budget is {budget} ms")
