@@ -20,6 +20,7 @@ from momlint.readers.inputs.units import units_of
 from momlint.tools.fixing.bridged import BridgedFixer
 from momlint.tools.fixing.checker import Checker, Snapshot
 from momlint.tools.fixing.cleanup import clean_up
+from momlint.tools.fixing.root_causes import fix_root_causes
 from momlint.tools.fixing.routed import fix_routed
 from momlint.tools.fixing.trials import FixTrials
 from momlint.tools.fixing.value_trials import ValueFix, finding_key
@@ -110,10 +111,12 @@ class Fixer:
         return results
 
     def _fix_unit(self, unit: Unit) -> FixResult:
-        """Apply the routed, bridged and clean-up fixes to one deployment or topology, in that order."""
+        """Fix the root causes of one deployment or topology, and then apply the routed, bridged and clean-up fixes."""
         trials = FixTrials(self._checker, unit, safe=self.safe)
         start = self._checker.current(unit, self.contents)
-        state = BridgedFixer(trials, self._values.declined).fix(fix_routed(trials, start))
+        declined = dict(self._values.declined)
+        state = fix_routed(trials, fix_root_causes(trials, start, declined))
+        state = BridgedFixer(trials, declined).fix(state)
         changes = state.changes
         state = self._verified(trials, start, clean_up(trials, state))
         if state is start:
