@@ -326,6 +326,8 @@ def _renamed_entry(document, rng):
 
 def _reserved_entry(document, rng):
     """Require topics that start with a dollar. No leading MQTT wildcard matches them."""
+    if document["routing"].get("syntax") == "kafka":
+        return  # Kafka allows no such name.
     _, publishers, subscribers = _route(document, rng)
     _add_entry(document, spelt(document, "$system/#"), publishers=publishers, subscribers=subscribers)
 

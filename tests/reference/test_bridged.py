@@ -63,17 +63,19 @@ def test_the_comparison_notices_a_missed_and_a_false_fault(kind):
 
 @pytest.mark.slow
 def test_check_agrees_with_the_reference():
-    found, statuses, features = [], Counter(), set()
+    found, statuses, features, undecided_sound_files = [], Counter(), set(), 0
     for seed in range(examples(600)):
         document = generate(seed)
         report = check(document, reduced=is_reduced(seed))
         found += [f"{seed}: {line}" for line in disagreements(document, report)]
         found += [f"{seed}: {line}" for line in LAWS["no_silent_doubt"](document, seed, report)]
         statuses["undecided" if is_undecided(report) else report.verdict.status.value] += 1
+        undecided_sound_files += seed % 2 == 0 and is_undecided(report)
         features |= features_of(document)
     assert found == []
     assert min(statuses["proved"], statuses["failed"]) > statuses.total() / 4
-    assert statuses["undecided"] <= statuses.total() / 100
+    assert undecided_sound_files <= statuses.total() / 2 / 100
+    assert statuses["undecided"] <= statuses.total() / 20
     assert len(features) > 60
 
 

@@ -385,3 +385,23 @@ def test_the_export_keeps_an_entry_apart_from_a_subscription_with_its_filter(run
     answers = z3.Z3_eval_smtlib2_string(context.ref(), run("render", "design.yaml", "--to", "smt2").out)
     # No loop and no duplicate. The entry needs the published name, and the subscription does not.
     assert answers.splitlines()[1::2] == ["unsat", "unsat", "sat", "unsat"]
+
+
+@pytest.mark.parametrize(
+    "others",
+    [{"+/x": {"subscribers": ["shop", "hub"]}}, {"+/x": {"subscribers": ["shop"]}, "a/x": {"publishers": ["hub"]}}],
+    ids=["other subscriber", "other publisher"],
+)
+def test_a_wildcard_subscriber_must_not_get_a_message_of_its_own_broker_twice(others):
+    links = link("shop", "hub", "b/x", max_hops=1), link("hub", "shop")
+    topics = {"b/x": {"publishers": ["shop"], "subscribers": ["hub"]}} | others
+    assert result(*links, topics=topics) == ("not-proved", ["MOM804 warning"])
+
+
+@pytest.mark.parametrize(("forwarded", "expected"), [("a/#", PROVED), ("a/y", UNDELIVERED)])
+def test_a_split_takeover_separates_the_ends_of_a_shared_route(forwarded, expected):
+    topics = {"a/#": {"publishers": ["hq"], "subscribers": ["shop"]}, "a/x": {"publishers": ["shop"], "never": ["hq"]}}
+    takeover = {"shop": {"publishers": ["east"], "subscribers": ["west"]}}
+    failures = {"colours": {"red": ["shop"]}, "takeover": takeover}
+    links = link("hq", "shop"), link("hq", "west"), link("east", "west", forwarded)
+    assert result(*links, topics=topics, failures=failures) == expected

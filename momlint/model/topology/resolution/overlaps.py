@@ -9,7 +9,7 @@ becomes an entry of its own. The matches of one written entry stay apart.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 from momlint.base.phrasing import phrase
@@ -84,6 +84,7 @@ class _Overlaps:
         self.sharing: dict[str, Sharing] = {}
         self._context = context
         self._syntax = topology.syntax
+        self._moving = topology.takeover.keys()
         self._sources: dict[str, dict[Place, _Source]] = {}
         for topic in topology.topics:
             if topic.publishers and _keeps_its_name(topic):
@@ -101,22 +102,25 @@ class _Overlaps:
     def entries_for(self, topic: Topic) -> Iterator[Topic]:
         """Yield the routes from the publishers of other entries to the subscribers of one."""
         written = self._context.origins.written(topic.place)
+        overlaps = []
         for text in self._index.overlapping(topic.filter):
             for place, source in self._sources[text].items():
-                entry = None if place == written else _routes_from(source, topic)
-                if entry is None:
-                    continue
-                filters = common_filters(topic.filter, text, self._syntax)
-                if not filters:
-                    message = phrase("overlap-not-checked", key=topic.name, other=source.name)
-                    help_ = "narrow one of the two filters, or give both entries the same publishers"
-                    self._context.drafts.append(Draft("MOM816", topic.place.key, message, help_))
-                for common in filters:
-                    suffix = f" as {common}" if len(filters) > 1 else ""
-                    key = f"{topic.name} from {source.name}{suffix}"
-                    self.sharing[key] = Sharing(written, topic.filter, source.name)
-                    yield replace(entry, name=key, stated_filter=common)
-                source.listeners.update(dict.fromkeys(entry.subscribers))
+                if place != written and (entry := _routes_from(source, topic, self._moving)):
+                    overlaps.append((text, source, entry))
+        if not topic.publishers and all(_is_local(entry) for _, _, entry in overlaps):
+            return  # The entry stays a subscription.
+        for text, source, entry in overlaps:
+            filters = common_filters(topic.filter, text, self._syntax)
+            if not filters:
+                message = phrase("overlap-not-checked", key=topic.name, other=source.name)
+                help_ = "narrow one of the two filters, or give both entries the same publishers"
+                self._context.drafts.append(Draft("MOM816", topic.place.key, message, help_))
+            for common in filters:
+                suffix = f" as {common}" if len(filters) > 1 else ""
+                key = f"{topic.name} from {source.name}{suffix}"
+                self.sharing[key] = Sharing(written, topic.filter, source.name)
+                yield replace(entry, name=key, stated_filter=common)
+            source.listeners.update(dict.fromkeys(entry.subscribers))
 
     def with_listeners(self, topic: Topic) -> Topic:
         """Return an entry that has no subscribers of its own with its `wildcard_subscribers`."""
@@ -126,15 +130,26 @@ class _Overlaps:
         return topic if source is None else replace(topic, wildcard_subscribers=tuple(source.listeners))
 
 
-def _routes_from(source: _Source, topic: Topic) -> Topic | None:
-    """Return an entry with the publishers of `source`, without the routes that either entry requires or forbids."""
+def _is_local(entry: Topic) -> bool:
+    return len({*entry.publishers, *entry.subscribers}) == 1
+
+
+def _routes_from(source: _Source, topic: Topic, moving: Container[int]) -> Topic | None:
+    """Return an entry with the publishers of `source`, without the routes that either entry requires or forbids.
+
+    A route within one broker matters if ``takeover`` is `moving` its ends. It also matters if the new entries replace
+    `topic`, because its subscriber must not get a second copy.
+    """
     own = set(topic.publishers)
     publishers = tuple(broker for broker in source.publishers if broker not in own)
     requires_more = not own or topic.durable or topic.has_latency_budget or topic.max_hops is not None
     positions = {}
     for broker, position in zip(topic.subscribers, topic.subscriber_index, strict=True):
-        is_new = (requires_more or broker not in source.subscribers) and (broker,) != publishers
-        if is_new and not any(broker in never for never in source.prohibitions):
+        if (broker,) == publishers:
+            is_needed = not own or broker in moving
+        else:
+            is_needed = not any(broker in never for never in source.prohibitions)
+        if is_needed and (requires_more or broker not in source.subscribers):
             positions[broker] = position
     if not (publishers and positions):
         return None
