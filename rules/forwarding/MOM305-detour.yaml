@@ -8,6 +8,7 @@ yields_to:
   MOM303: [row]
   MOM306: [row]
   MOM307: [row]
+  MOM308: [row]
   MOM403: [row]
   MOM404: [row]
   MOM409: [row]

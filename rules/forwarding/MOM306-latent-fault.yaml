@@ -7,6 +7,7 @@ yields_to:
   MOM302: [hop]
   MOM303: [hop, broker]
   MOM307: [row]
+  MOM308: [row, entry]
   MOM403: [row, hop]
   MOM404: [row, hop]
   MOM405: [hop, broker]

@@ -4,6 +4,11 @@ title: A working uplink loses messages or exceeds a budget
 severity: error
 since: "0.6.0"
 yields_to:
+  MOM302: [row]
+  MOM303: [row, entry]
+  MOM403: [row]
+  MOM405: [entry]
+  MOM502: [fixed-routes]
   MOM601: [budget]
   MOM602: [budget]
 verdict:
@@ -18,14 +23,18 @@ verdict:
     uplink-tie-exceeds-budget:
       refutes: []
       doubts: [budgets]
+    uplink-tie-loses-message:
+      refutes: []
+      doubts: [delivery]
 why: >-
   With `uplinks: one`, a broker with `transit: false` keeps its uplink until that link or its hub fails. It does not
   notice a failure behind the hub, and it does not return to a better uplink. Qpid edge routers and Zenoh clients behave
-  so. Delivery and budgets must therefore hold over each working uplink. The finding is a warning if only one of several
-  equally short paths between the hubs exceeds a budget.
+  so. Delivery and budgets must therefore hold over each working uplink. Between the hubs, a message follows the routes
+  for the hub of its destination. The finding is a warning if only one of several equally short paths between the hubs
+  loses the message or exceeds a budget.
 remedy: >-
-  Link the hubs of the broker to each other, so that each of them reaches the rest of the network. For a budget, shorten
-  the path over the slowest uplink, or raise the budget.
+  Link the hubs of the broker to each other, so that each of them reaches the rest of the network. In a table, name the
+  hubs and not the edge. For a budget, shorten the path over the slowest uplink, or raise the budget.
 mend: >-
   No automatic fix: a new link needs a real connection.
 bad: |

@@ -189,12 +189,12 @@ class RoutedNetwork:
 
     # -- Forwarding --------------------------------------------------------------------------------------------------
 
-    def distances(self, failed, dest, closed):
+    def distances(self, failed, dest):
         """Return the cost of the cheapest path to `dest` from each broker that has one."""
         distances, has_changed = {dest: 0}, True
         while has_changed:
             has_changed = False
-            for arc in self.working(failed, closed):
+            for arc in self.working(failed):
                 if arc.head in distances and self._accepts(arc.head, dest):
                     cost = arc.cost + distances[arc.head]
                     if arc.tail not in distances or cost < distances[arc.tail]:
@@ -204,10 +204,10 @@ class RoutedNetwork:
     def _accepts(self, broker, dest):
         return broker == dest or broker not in self.edges
 
-    def shortest_hops(self, failed, broker, dest, closed=frozenset()):
+    def shortest_hops(self, failed, broker, dest):
         """Return the next hops of all cheapest paths, in the order of `brokers`."""
-        distances, hops = self.distances(failed, dest, closed), set()
-        for arc in self.working(failed, closed):
+        distances, hops = self.distances(failed, dest), set()
+        for arc in self.working(failed):
             leads_on = arc.tail == broker and arc.head in distances and self._accepts(arc.head, dest)
             if leads_on and distances[broker] == arc.cost + distances[arc.head]:
                 hops.add(arc.head)
@@ -223,45 +223,71 @@ class RoutedNetwork:
             for table, dests_by_hop in self.routing.get("tables", {}).items():
                 yield from (Row(table, dest, via) for via, dests in dests_by_hop.items() for dest in dests)
 
-    def configured_hop(self, colour, broker, dest):
-        """Return the next hop of the row with the narrowest destination, and then the narrowest table, or None."""
-        best = None
+    def configured_hops(self, colour, broker, dest, *, with_default=True):
+        """Return the next hops of the rows that match, by the narrowest destination and then the narrowest table."""
+        rows = []
         for row in self._rows(colour):
-            if not matches(row.table, broker) or not matches(row.dest, dest):
-                continue
-            if row.via == broker and row.table != broker:
-                continue  # In a table for a pattern, a broker skips the rows that lead to itself.
-            if best is None:
-                best = row
-            elif row.dest != best.dest:
-                best = row if matches(best.dest, row.dest) else best
-            elif row.table != best.table and matches(best.table, row.table):
-                best = row
-        return best and (dest if best.via == best.dest else best.via)
+            # In a table for a pattern, a broker skips the rows that lead to itself.
+            is_skipped = (row.via == broker and row.table != broker) or (row.dest == "*" and not with_default)
+            if matches(row.table, broker) and matches(row.dest, dest) and not is_skipped:
+                rows.append(row)
 
-    def _is_withdrawn(self, failed, broker, via):
-        # A row names a neighbour, and not a link. It therefore moves to a parallel link, and stays while one works.
-        links = {arc.link for arc in self.arcs if (arc.tail, arc.head) == (broker, via)}
-        is_down = via in failed or bool(links and links <= failed)
-        return is_down and self.routing.get("static_rows") == "withdraw"
+        def breadth(row):
+            return sum(matches(row.dest, other.dest) for other in rows), sum(
+                matches(row.table, other.table) for other in rows
+            )
+
+        return [dest if row.via == row.dest else row.via for row in sorted(rows, key=breadth)]
+
+    def _hops_in_force(self, scenario, broker, hops, closed):
+        """Return the first of some configured next hops that applies, in a list. A withdrawn row hides no wider one."""
+        if self.has_only_tables and self.heals and scenario.failed and not self.recovery:
+            return []  # With `heal`, the tables apply only in normal operation.
+        withdraws = self.routing.get("static_rows") == "withdraw" and not self.has_only_tables and not self.recovery
+        for via in hops:
+            # A row names a neighbour, and not a link. It therefore moves to a parallel link, and stays while one works.
+            arcs = [arc for arc in self.arcs if (arc.tail, arc.head) == (broker, via)]
+            has_lost_links = arcs and all(arc.link in scenario.failed or arc in closed for arc in arcs)
+            if not (withdraws and (via in scenario.failed or has_lost_links)):
+                return [via]
+        return []
 
     def next_hops(self, scenario, broker, dest, closed=frozenset()):
         """Return each neighbour to which a broker may send a message. momlint itself takes the first."""
-        failed, via = scenario.failed, self.configured_hop(scenario.colour, broker, dest)
-        if self.recovery:
-            return [via] if via else []
-        if self.has_only_tables:
-            # With `heal`, the tables apply only in normal operation. After any failure, all brokers compute paths.
-            if self.heals and failed:
-                return self.shortest_hops(failed, broker, dest, closed)
-            return [via] if via else []
-        # The computed path replaces a withdrawn row, even if a wider row matches too.
-        if via and not self._is_withdrawn(failed, broker, via):
-            return [via]
-        return self.shortest_hops(failed if self.heals else NORMAL.failed, broker, dest, closed)
+        if self.routing.get("uplinks") == "one" and not self.edges.isdisjoint((broker, dest)):
+            return self._next_hops_of_client(scenario, broker, dest, closed)
+        failed, configured = scenario.failed, self.configured_hops(scenario.colour, broker, dest)
+        if hops := self._hops_in_force(scenario, broker, configured, closed):
+            return hops
+        if self.recovery or (self.has_only_tables and not (self.heals and failed)):
+            return []
+        return self.shortest_hops(failed if self.heals else NORMAL.failed, broker, dest)
+
+    def _next_hops_of_client(self, scenario, broker, dest, closed):
+        """Return the next hops from or to an edge of `uplinks: one`, which is a client of the hub that it uses."""
+        failed, colour = scenario
+        if broker in self.edges:
+            # An edge has no use for a table. A link to another edge carries their messages, whatever its cost.
+            if dest in self.edges and any((arc.tail, arc.head) == (broker, dest) for arc in self.working(failed)):
+                return [dest]
+            return [arc.head for arc in self.uplinks(failed, broker, "publishers") if arc not in closed]
+        # A static row that names the edge still applies. A default row does not name it.
+        named = [] if self.recovery else self.configured_hops(colour, broker, dest, with_default=False)
+        if hops := self._hops_in_force(scenario, broker, named, closed):
+            return hops
+        hubs = [arc.tail for arc in self.uplinks(failed, dest, "subscribers") if arc not in closed]
+        if broker in hubs:
+            return [dest]
+        hops = [hop for hub in hubs for hop in self.next_hops(scenario, broker, hub)]
+        if self.recovery and not hops and len(self.uplinks(NORMAL.failed, dest, "subscribers")) == 1:
+            return self.configured_hops(colour, broker, dest)[:1]  # The edge's row stands in for that of its only hub.
+        return hops
 
     def paths(self, scenario, source, dest, closed=frozenset()):
-        """Return the path of a message for each way to break ties. momlint itself follows the first."""
+        """Return the path of a message for each way to break ties. momlint itself follows the first.
+
+        With `uplinks: one`, `closed` must be one of the `unused_uplinks`.
+        """
         return list(self._continued(scenario, (source,), (), dest, closed))
 
     def _continued(self, scenario, brokers, arcs, dest, closed):
@@ -296,6 +322,11 @@ class RoutedNetwork:
         outward, inward = self.uplinks(failed, source, "publishers"), self.uplinks(failed, dest, "subscribers")
         for chosen in product(outward or [None], inward or [None]):
             yield frozenset(outward + inward).difference(chosen)
+
+    def first_paths(self, scenario, source, dest):
+        """Return the path over each choice of uplinks, if ties are broken as momlint breaks them."""
+        choices = self.unused_uplinks(scenario.failed, source, dest)
+        return [self.paths(scenario, source, dest, closed)[0] for closed in choices]
 
     def latency(self, path):
         """Return the milliseconds that a message spends on its links and brokers, including both ends."""

@@ -13,7 +13,7 @@ from tests.reference.routed import NORMAL, ROLES, RoutedNetwork, link_name
 FEATURES = {
     "edges": 0.5,
     "twins": 0.3,
-    "one uplink": 0.25,
+    "one uplink": 0.45,
     "one-way links": 0.3,
     "parallel links": 0.3,
     "costs": 0.6,
@@ -82,6 +82,42 @@ def sound_topology(rng, **switches):
             return builder.finished()
 
 
+def features_of(topology):
+    """Return the `FEATURES` that a topology really has, in order. The builder drops those that make it faulty."""
+    network, links = RoutedNetwork(topology), topology["links"]
+    routing, brokers, entries = network.routing, network.brokers.values(), network.topics.values()
+    hops = [(arc.tail, arc.head) for arc in network.arcs]
+    has = {
+        "edges": network.edges,
+        "twins": any(name.endswith("t") for name in network.brokers),
+        "one uplink": "uplinks" in routing,
+        "one-way links": any("from" in link for link in links),
+        "parallel links": len(set(hops)) < len(hops),
+        "costs": any("cost" in link for link in links),
+        "directed values": any(isinstance(value, dict) for link in links for value in link.values()),
+        "latency metric": "metric" in routing,
+        "processing": any("processing_ms" in broker for broker in brokers),
+        "topics": entries,
+        "shared topics": any("/" in name for name in network.topics),
+        "keep": routing.get("after_failure") == "keep",
+        "tables": network.has_only_tables,
+        "static rows": routing.get("tables") and not network.has_only_tables,
+        "patterns": "*" in str((routing.get("tables"), network.recovery)),
+        "withdraw": "static_rows" in routing,
+        "recovery": network.recovery,
+        "groups": network.groups,
+        "sites": any("site" in broker for broker in brokers),
+        "tolerate": network.tolerated,
+        "colours": network.colours,
+        "takeover": network.takeover,
+        "split takeover": any(isinstance(targets, dict) for targets in network.takeover.values()),
+        "unprotected": network.unprotected,
+        "hop budgets": any("max_hops" in entry for entry in entries),
+        "latency budgets": any("max_latency_ms" in entry for entry in entries),
+    }
+    return tuple(name for name in FEATURES if has[name])
+
+
 def elements_of(topology):
     """Return the names of the links and brokers."""
     return [*map(link_name, topology["links"]), *topology["brokers"]]
@@ -112,7 +148,10 @@ def with_recovery_tables(topology):
         if scenario.colour is None:
             failures.setdefault("colours", {})[f"c{position}"] = sorted(scenario.failed)
     network, colours_by_row = RoutedNetwork(planned), {}
-    for (colour, failed), (broker, dest) in product(network.colours.items(), permutations(network.brokers, 2)):
+    # With `uplinks: one`, the edges need no rows. Some files have them anyway, as the plans of earlier releases do.
+    has_clients = planned["routing"].get("uplinks") == "one" and len(topology["links"]) % 3 > 0
+    brokers = [name for name in network.brokers if not (has_clients and name in network.edges)]
+    for (colour, failed), (broker, dest) in product(network.colours.items(), permutations(brokers, 2)):
         for via in network.shortest_hops(failed, broker, dest)[:1]:
             colours_by_row.setdefault((broker, dest, via), []).append(colour)
     failures["recovery"] = {}
@@ -225,7 +264,8 @@ class _Builder:
             return
         if self._has("tables"):
             network = RoutedNetwork(self.topology)
-            for broker, dest in permutations(self.names, 2):
+            routed = [name for name in self.names if "uplinks" not in routing or name not in network.edges]
+            for broker, dest in permutations(routed, 2):
                 for via in network.shortest_hops(NORMAL.failed, broker, dest)[:1]:
                     set_row(self.topology, broker, dest, via)
             routing["protocol"] = "tables"
@@ -314,6 +354,8 @@ class _Builder:
         if self._has("withdraw") and not self._has("recovery"):
             topology["routing"]["static_rows"] = "withdraw"
         add_random_row(self.rng, topology, has_patterns=self._has("patterns"))
+        if "static_rows" in topology["routing"] and self._has("patterns", 0.6):
+            _add_wider_row(self.rng, topology)
 
     def _add_budgets(self, network, name, entry):
         """Give a topic budgets that it only just meets."""
@@ -354,10 +396,15 @@ def add_random_row(rng, topology, *, has_patterns=True):
     table, dest = rng.sample(list(network.brokers), 2)
     if rng.random() < 0.7:
         dest = rng.choice([route.subscriber for route in network.routes() if route.subscriber != table] or [dest])
-    via = rng.choice([name for name in neighbours_of(topology, table) if name not in network.edges] or [None])
+    if network.routing.get("uplinks") == "one" and rng.random() < 0.6:
+        hubs = [arc.tail for arc in network.uplinks(NORMAL.failed, dest, "subscribers") if arc.tail != table]
+        dest = rng.choice(hubs or [dest])
+    via = rng.choice(
+        [name for name in neighbours_of(topology, table) if name not in network.edges or name == dest] or [None]
+    )
     if via is None:
         return
-    if has_patterns and rng.random() < 0.6:
+    if has_patterns and via not in network.edges and rng.random() < 0.6:
         dest = rng.choice(["*", "s*", "h*"])
         sites = [name for name in network.brokers if name.startswith("s") and name != via]
         if rng.random() < 0.5 and all(via in neighbours_of(topology, site) for site in sites):
@@ -371,6 +418,15 @@ def add_random_row(rng, topology, *, has_patterns=True):
         rows.append({"to": dest, "via": via, "colours": [colour]})
     if not rows:
         del topology["failures"]["recovery"][table]
+
+
+def _add_wider_row(rng, topology):
+    """Give a table another row, which applies to more destinations."""
+    network = RoutedNetwork(topology)
+    tables = [table for table in network.routing.get("tables", ()) if table in network.brokers]
+    for table in rng.sample(tables, min(len(tables), 1)):
+        hops = [name for name in neighbours_of(topology, table) if name not in network.edges]
+        set_row(topology, table, rng.choice(["*", "*", "s*", "h*"]), rng.choice(hops or [None]))
 
 
 def _remove_recovery_route(rows, dest, colour):
@@ -489,6 +545,7 @@ _EDITS = (
     *[_change_target] * 3,
     *[_change_unprotected] * 2,
     *[remove_random_row] * 2,
+    _add_wider_row,
     _stop_relaying,
     _change_routing,
     _add_client,

@@ -9,7 +9,7 @@ from random import Random
 
 from tests.reference.routed import ROLES, RoutedNetwork
 from tests.reference.routed_generator import add_random_colour, tolerate_more, with_other_names
-from tests.reference.routed_series import checked, results_of, run_series, topology_of
+from tests.reference.routed_series import Outcome, checked, results_of, run_series, topology_of
 
 
 def _publish_more(rng, topology):
@@ -123,7 +123,8 @@ def broken_laws(seed):
     """Return the status of one random topology, and how it breaks the laws."""
     rng, topology = Random(f"laws {seed}"), topology_of(seed)
     report = checked(topology)
-    return str(report.verdict.status), [broken for law in LAWS for broken in law(rng, topology, report)]
+    broken = [f"{law.__name__}: {breach}" for law in LAWS for breach in law(rng, topology, report)]
+    return Outcome(str(report.verdict.status), broken)
 
 
 if __name__ == "__main__":

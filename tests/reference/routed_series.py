@@ -2,19 +2,24 @@
 
 python -m tests.reference.routed_series --count 2000
 python -m tests.reference.routed_series --show 17
+python -m tests.reference.routed_series --count 0 --log FILE    # sums up an earlier run with that log
 """
 
 import argparse
+import json
 import sys
 from collections import Counter
 from contextlib import nullcontext
+from itertools import combinations
+from pathlib import Path
 from random import Random
+from typing import NamedTuple
 
 import yaml
 
 import momlint
 from tests.reference.routed import REFUTING, RoutedNetwork, Scenario
-from tests.reference.routed_generator import exposed_topology, random_topology
+from tests.reference.routed_generator import FEATURES, exposed_topology, features_of, random_topology
 from tests.support.reductions import forced_reductions
 
 #: These rules doubt a file for how it is written, and say nothing about its messages.
@@ -64,13 +69,6 @@ def expected_result(faults):
     return "doubted" if faults else "holds"
 
 
-def is_beyond_check(network):
-    """Return whether `uplinks: one` meets a key with which the manual lets `check` leave a topic undecided."""
-    has_edge_link = any({arc.tail, arc.head} <= network.edges for arc in network.arcs)
-    has_fixed_routes = network.recovery or network.routing.get("tables") or not network.heals
-    return network.routing.get("uplinks") == "one" and bool(has_fixed_routes or has_edge_link)
-
-
 def differences(topology, report):
     """Return what a report gets wrong."""
     network = RoutedNetwork(topology)
@@ -91,8 +89,6 @@ def _wrong_results(network, faults, report):
         has_routes = any(route.topic == topic for route in network.routes())
         if expected == "holds" and has_routes and "no-colour" in network.file_faults():
             expected = "doubted"
-        if "MOM901" in codes and (result == "undecided" or (result == "fails" and faults[topic])):
-            continue  # `_wrong_rules` says whether MOM901 is right. The check may have followed the best uplinks.
         if "MOM503" in codes and "cut" in faults[topic]:
             continue  # MOM503 replaces MOM506 if the colour cuts every route. It doubts all requirements.
         if "MOM402" in codes and result == "doubted" and faults[topic] & REFUTING == {"cut"}:
@@ -106,8 +102,8 @@ def _wrong_status(network, faults, report):
     all_faults = network.file_faults().union(*faults.values())
     is_proved = status == "proved"
     # MOM304 and MOM403 are errors even if no message uses their rows.
-    may_lack_proof = not codes.isdisjoint({*_ABOUT_FORM, "MOM304", "MOM403", "MOM901"})
-    must_fail = all_faults & REFUTING and "MOM901" not in codes
+    may_lack_proof = not codes.isdisjoint({*_ABOUT_FORM, "MOM304", "MOM403"})
+    must_fail = all_faults & REFUTING
     if (is_proved if all_faults else not (is_proved or may_lack_proof)) or (must_fail and status != "failed"):
         yield f"{status}, but the reference finds {sorted(all_faults)}"
 
@@ -118,7 +114,7 @@ def _wrong_rules(network, faults, report):
     is_allowed = {
         "MOM402": "no-colour" in all_faults,
         "MOM510": "core-cut" in all_faults,
-        "MOM901": is_beyond_check(network),
+        "MOM901": False,
         "MOM902": False,
     }
     is_needed = {
@@ -128,7 +124,7 @@ def _wrong_rules(network, faults, report):
     }
     yield from (f"unexpected {code}" for code in codes if code.startswith("MOM1") or not is_allowed.get(code, True))
     yield from (f"{code} is missing" for code in is_needed if is_needed[code] and code not in codes)
-    for fault, rule in _BUDGET_RULES.items() if "MOM901" not in codes else ():
+    for fault, rule in _BUDGET_RULES.items():
         exceeding = {topic for topic in faults if fault in faults[topic]}
         named, over_uplinks = (_topics_named(report, code) for code in (rule, "MOM308"))
         if not named <= exceeding <= named | over_uplinks:
@@ -136,17 +132,18 @@ def _wrong_rules(network, faults, report):
 
 
 def _topics_named(report, code):
-    return {topic for finding in report.findings if finding.code == code for topic in finding.affected.topics}
+    findings = [finding for finding in report.findings if finding.code == code and finding.affected is not None]
+    return {topic for finding in findings for topic in finding.affected.topics}
 
 
 def _wrong_witnesses(network, report):
     """Yield the loops and black holes whose example is not the path of a lost message."""
     for finding in report.findings:
-        if finding.code in ("MOM302", "MOM303") and (witness := finding.witness) and not is_beyond_check(network):
+        if finding.code in ("MOM302", "MOM303") and (witness := finding.witness):
             scenario = Scenario(network.colours.get(witness.colour, frozenset(witness.cut)), witness.colour)
-            path = network.paths(scenario, witness.source or witness.walk[0], witness.destination)[0]
-            if path.end == "arrived" or witness.walk[: len(path.brokers)] != path.brokers:
-                yield f"{finding.code} shows {witness.walk}, and the reference {path.brokers}"
+            paths = network.first_paths(scenario, witness.source or witness.walk[0], witness.destination)
+            if not any(path.end != "arrived" and witness.walk[: len(path.brokers)] == path.brokers for path in paths):
+                yield f"{finding.code} shows {witness.walk}, and the reference {paths[0].brokers}"
 
 
 def _needed_items(topology, faults, report):
@@ -168,34 +165,63 @@ def topology_of(seed):
     return exposed_topology(Random(seed)) if seed % 10 == 1 else random_topology(Random(seed))
 
 
+class Outcome(NamedTuple):
+    """The result of one seed: a `label` to count, what is `wrong`, and the `features` that its file has."""
+
+    label: str
+    wrong: list
+    features: tuple = ()
+
+
 def compare(seed):
     """Check one random topology. Return its status, and what the report gets wrong."""
     topology = topology_of(seed)
     report = checked(topology, _ENGINES[seed % len(_ENGINES)], is_reduced=seed % 4 == 0)
-    kind = "sound" if RoutedNetwork(topology).is_sound() else "faulty"
-    return f"{kind}, {report.verdict.status}", differences(topology, report)
+    features = features_of(topology)
+    label = f"{'sound' if RoutedNetwork(topology).is_sound() else 'faulty'}, {report.verdict.status}"
+    if "one uplink" in features and not {"static rows", "tables", "keep", "recovery"}.isdisjoint(features):
+        label += ", one uplink with rows or keep"
+    return Outcome(label, differences(topology, report), features)
 
 
-def run_series(compare_seed, description):
-    """Run a series from the command line. `compare_seed` returns a label to count, and the differences."""
+def run_series(compare_seed, description, topology_of_seed=topology_of):
+    """Run a series from the command line. `compare_seed` returns an `Outcome`."""
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--count", type=int, default=2000, help="the number of files")
     parser.add_argument("--show", type=int, metavar="SEED", help="print the file of one seed")
+    parser.add_argument("--log", type=Path, help="keep each result in this file, and skip the seeds that it has")
     arguments = parser.parse_args()
     if arguments.show is not None:
-        sys.stdout.write(text_of(topology_of(arguments.show)))
+        sys.stdout.write(text_of(topology_of_seed(arguments.show)))
         return 0
-    labels, failed = Counter(), 0
+    outcomes = {}
+    if arguments.log is not None and arguments.log.exists():
+        lines = map(json.loads, arguments.log.read_text().splitlines())
+        outcomes = {seed: Outcome(*outcome) for seed, *outcome in lines}
     for seed in range(arguments.first, arguments.first + arguments.count):
-        label, wrong = compare_seed(seed)
-        labels[label] += 1
-        failed += bool(wrong)
-        for difference in wrong:
-            print(f"seed {seed}: {difference}", flush=True)
-    for label, count in sorted(labels.items()):
+        if seed not in outcomes:
+            outcomes[seed] = compare_seed(seed)
+            if arguments.log is not None:
+                with arguments.log.open("a") as log:
+                    print(json.dumps([seed, *outcomes[seed]]), file=log)
+    return _print_summary(outcomes)
+
+
+def _print_summary(outcomes):
+    """Print the differences, the counts and the pairs of features that no file has. Return the exit code."""
+    pairs = set()
+    for seed, outcome in outcomes.items():
+        pairs.update(combinations(outcome.features, 2))
+        for difference in outcome.wrong:
+            print(f"seed {seed}: {difference}")
+    for label, count in sorted(Counter(outcome.label for outcome in outcomes.values()).items()):
         print(f"{count:6} {label}")
-    print(f"{failed} of {arguments.count} files differ")
+    for first, second in combinations(FEATURES, 2) if pairs else ():
+        if (first, second) not in pairs:
+            print(f"no file has both {first} and {second}")
+    failed = sum(bool(outcome.wrong) for outcome in outcomes.values())
+    print(f"{failed} of {len(outcomes)} files differ")
     return int(failed > 0)
 
 

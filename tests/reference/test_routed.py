@@ -20,7 +20,7 @@ RULES = Path(__file__).parents[2] / "rules"
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2000 if ALL else 40))
 def test_check_agrees_with_the_reference(seed):
-    assert compare(seed)[1] == []
+    assert compare(seed).wrong == []
 
 
 @pytest.mark.slow
@@ -34,7 +34,7 @@ def test_nusmv_agrees_with_the_reference(seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2000 if ALL else 12))
 def test_the_laws_hold(seed):
-    assert broken_laws(seed)[1] == []
+    assert broken_laws(seed).wrong == []
 
 
 def test_a_colour_for_normal_operation_does_not_make_fixed_routes_need_further_colours():

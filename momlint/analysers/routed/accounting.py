@@ -38,7 +38,7 @@ def record_findings(ledger: Ledger, drafts: Iterable[Draft]) -> None:
             # A finding about other topics may supersede this one.
             ledger.leave_unchecked("its delivery depends on a tie", draft.affected.topics)
         elif draft.code == "MOM308" and draft.warned and draft.affected is not None:
-            ledger.leave_unchecked("its budget depends on a tie", draft.affected.topics)
+            ledger.leave_unchecked("it depends on a tie between hubs", draft.affected.topics)
         elif draft.code in _NAMING_TOPICS and draft.affected is not None:
             ledger.violate(draft.code, draft.affected.topics)
 

@@ -28,6 +28,7 @@ from momlint.findings import CheckedRequirement, Draft, Place, Proof, Summary
 from momlint.findings.verdict import Credit, Property
 from momlint.model.topology.files import is_address
 from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import Measure
@@ -447,7 +448,7 @@ def _needing_each_failure(topology: Topology) -> list[str]:
     Its budgets select their own failures, unless the topology is incomplete.
     """
     has_other_routes = not topology.heals or topology.protocol != "shortest-path"
-    static_dests = {dest for row in topology.table_rows for dest in row.destinations}
+    static_dests = hub_routed(topology).union(dest for row in topology.table_rows for dest in row.destinations)
     names = []
     for topic in topology.topics:
         may_move = not topology.takeover.keys().isdisjoint((*topic.publishers, *topic.subscribers))

@@ -29,7 +29,6 @@ from momlint.base.errors import InternalError
 from momlint.findings.change_records import KINDS, ComparedPath, Comparison, FailureScenario, Kind, RoutedChange
 from momlint.model.topology.covered_failures import is_tolerated
 from momlint.model.topology.takeover import split_brokers
-from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -76,7 +75,6 @@ def compare(
         changes=versions.changes(progress),
         colour=colour,
         omitted_subscribers=0 if dests is None else subscribers - len(dests),
-        incomplete=tuple(dict.fromkeys((*versions.after.unchecked(), *versions.before.unchecked()))),
     )
 
 
@@ -223,13 +221,6 @@ class _Side:
             return ComparedPath((), "failed")
         taken = walk(self.overlay, colour, start, goal)
         return ComparedPath(tuple(self.brokers[broker] for broker in taken.brokers), taken.end)
-
-    def unchecked(self) -> Iterator[str]:
-        """Yield the reason for each route that is compared only over its best uplinks."""
-        if needs_each_uplink(self.topology):
-            for route in self.outcomes.routes.tolist():
-                if reason := self.outcomes.uplinks.routes.obstacle(*self.overlay.keys.split_pair(route)):
-                    yield reason
 
     def topics(self, source: str, dest: str) -> tuple[str, ...]:
         """Return the topics that require delivery from `source` to `dest`."""
@@ -474,7 +465,7 @@ class _Versions:
                     routes = side.outcomes.uplinks.routes
                     path = ComparedPath(
                         routes.names(unsafe),
-                        "arrived" if unsafe.path.arrives else "stopped",
+                        unsafe.path.end,
                         condition=routes.condition(unsafe),
                     )
                 if (path.end == "arrived") != (outcome.status in ("holds", "late")):

@@ -280,7 +280,7 @@ def _only_comparison(result: Review, incomplete: Sequence[str]) -> Comparison:
     (compared,) = section.routed
     return replace(
         compared,
-        incomplete=(*incomplete, *compared.incomplete),
+        incomplete=tuple(incomplete),
         requirements=section.requirements,
         promises=section.promises,
         entries=section.entries,

@@ -64,7 +64,7 @@ def trace_topic(query: FlowQuery, *, is_verbose: bool) -> int:
     arrives = bool(subscribers) and not paths.losses
     data |= {"failed": [*fail], "loops": paths.loops, "arrives": arrives}
     query.print(lines, data | {"deliveries": paths.deliveries, "losses": paths.losses})
-    return paths.code if arrives else exits.FINDINGS
+    return exits.OK if arrives else exits.FINDINGS
 
 
 class _Paths:
@@ -76,8 +76,6 @@ class _Paths:
         self.deliveries: list[dict[str, object]] = []
         self.losses: list[dict[str, object]] = []
         self.loops = False
-        #: The exit code if all messages arrive.
-        self.code: int = exits.OK
 
     def follow(self, subscriber: int, source: int, dest: int) -> _Result:
         """Follow the message for a subscriber between the brokers that serve its ends."""
@@ -98,11 +96,10 @@ class _Paths:
             self.losses.append({"broker": name, "end": "stopped", "walk": path} | choices.data)
         else:
             self.deliveries.append({"broker": path[-1], "topic": self._topic, "copies": 1, "walk": path} | choices.data)
-        if choices.code == exits.OK:
+        if not choices.is_lost:
             return _Result(lines, f"reached after {counted(len(path) - 1, 'hop')}", is_fault=False)
-        self.code = choices.code
         lines += (f"    {line}" for line in choices.lines)
-        return _Result(lines, "with an uplink that loses the message" if choices.is_lost else "with unchecked uplinks")
+        return _Result(lines, "with an uplink that loses the message")
 
 
 def _folded(results: Sequence[_Result]) -> Iterator[str]:

@@ -59,13 +59,15 @@ def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
         lines += _hops(query.opened.loaded, topology, overlay, scenario, taken, goal)
         lines.append(end_of(topology, overlay, scenario, taken, goal) + _latency(topology, overlay, scenario, taken))
         end, path = taken.end, [topology.brokers[index].id for index in taken.brokers]
-    uplinks = UplinkQueries(topology, overlay, scenario).answer(start, goal) if end == "arrived" else UplinkAnswer()
+    uplinks = UplinkAnswer()
+    if not down:
+        uplinks = UplinkQueries(topology, overlay, scenario).answer(start, goal, arrives=end == "arrived")
     arrives = end == "arrived" and not uplinks.is_lost
     receiver = arguments.dest if goal == query.goal else topology.brokers[goal].id
     deliveries = [{"broker": receiver, "topic": arguments.topic, "copies": 1}] if arrives else []
     data = {"failed": [*fail], "loops": end == "looped", "arrives": arrives, "walk": path, "deliveries": deliveries}
     query.print([*lines, *uplinks.lines], scenario_data | data | uplinks.data)
-    return uplinks.code if arrives else exits.FINDINGS
+    return exits.OK if arrives else exits.FINDINGS
 
 
 def _latency(topology: Topology, overlay: Overlay, scenario: int, taken: MessagePath) -> str:

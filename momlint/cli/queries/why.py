@@ -73,7 +73,7 @@ def _why_routed(query: FlowQuery, homes: tuple[int, int], engine: Engine) -> int
     lines = [title + scenario.when, *scenario.notes, *describe_moves(topology, moves)]
     lines += [*answer.lines, *chain_lines(answer.chains)]
     query.print(lines, data | answer.data | chain_data(answer.chains))
-    return answer.code if answer.success else exits.FINDINGS
+    return exits.OK if answer.success else exits.FINDINGS
 
 
 class _Answer(NamedTuple):
@@ -83,8 +83,6 @@ class _Answer(NamedTuple):
     lines: list[str]
     data: dict[str, Any]
     chains: list[Chain]
-    #: The exit code if the message arrives.
-    code: int = exits.OK
 
 
 def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engine: Engine) -> _Answer:
@@ -99,17 +97,19 @@ def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engin
     except GaveUp as reason:
         raise UsageError(f"{reason}; `--engine graph` needs no solver") from reason
     uplinks = UplinkQueries(question.topology, question.overlay, question.colour)
-    choices = uplinks.answer(question.source, question.dest) if result.arrives else UplinkAnswer()
+    choices = UplinkAnswer()
+    if not question.failed_ends:
+        choices = uplinks.answer(question.source, question.dest, arrives=result.arrives)
     if choices.is_lost:
         data = _as_json(result) | choices.data | {"arrives": False, "holds": False, "end": "stopped"}
-        lines = ["does not arrive over every uplink", *choices.lines, "Link the hubs of the edge to each other."]
-        return _Answer(success=False, lines=lines, data=data | {"lines": [], "either": []}, chains=[])
+        lines = ["does not arrive over every uplink", *choices.lines, choices.advice]
+        return _Answer(success=False, lines=lines, data=data | {"lines": [], "either": [], "way": []}, chains=[])
     if result.arrives:
         result = with_needed_links(loaded, question, result, uplinks.needed_links(question.source, question.dest))
     outcome = question.outcome(homes)
     if result.arrives != (outcome.status in ("holds", "late")):
         raise InternalError("the explanation of the route does not agree with its check; please report the file")
-    data = _as_json(result) | {"holds": outcome.status == "holds" and choices.code == exits.OK} | choices.data
+    data = _as_json(result) | {"holds": outcome.status == "holds"} | choices.data
     chains = chains_of(query.opened, _crossings(question))
     if not result.arrives:
         lines = [*_describe_loss(result)]
@@ -140,7 +140,7 @@ def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engin
         data["budget_lines"] = [line.plain() for line in budget_lines]
     lines += choices.lines
     lines += _describe_dependencies(result, budget_lines)
-    return _Answer(success=True, lines=lines, data=data, chains=chains, code=choices.code)
+    return _Answer(success=True, lines=lines, data=data, chains=chains)
 
 
 def _amounts(topics: Sequence[Topic], outcome: RouteOutcome) -> list[str]:

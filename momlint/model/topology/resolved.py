@@ -332,6 +332,14 @@ class Topic:
         return _below(self.place, "max_latency_ms")
 
 
+class HiddenDestination(NamedTuple):
+    """A destination that a row gets once `depth` narrower rows are withdrawn, with its `position` in the source."""
+
+    broker: int
+    depth: int
+    position: int
+
+
 @dataclass(frozen=True, slots=True)
 class TableRow:
     """An entry of ``routing.tables``: broker `location` sends messages for `destinations` to `via`.
@@ -349,13 +357,19 @@ class TableRow:
     pattern_index: frozenset[int] = frozenset()
     #: Whether the source entry also stands for other rows, because its table or its next hop is a pattern.
     is_shared: bool = False
+    #: The positions in the source list that hold the default destination, ``*``.
+    default_index: frozenset[int] = frozenset()
+    hidden: tuple[HiddenDestination, ...] = ()
 
     def spells_out(self, broker: int) -> bool:
         """Return whether a destination is written for this row alone, so that an edit of it changes no other route."""
-        return not self.is_shared and self.destination_index[self.destinations.index(broker)] not in self.pattern_index
+        is_own = not self.is_shared and broker in self.destinations
+        return is_own and self.destination_index[self.destinations.index(broker)] not in self.pattern_index
 
     def destination_place(self, broker: int) -> Place:
-        """Return the location of a destination in the entry. Raises `ValueError` if it is not listed."""
+        """Return the location of a destination in the entry, or of the entry if it serves the broker indirectly."""
+        if broker not in self.destinations:
+            return self.place
         return _below(self.place, self.destination_index[self.destinations.index(broker)])
 
     @property

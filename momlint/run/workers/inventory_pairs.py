@@ -73,13 +73,13 @@ def _over_each_uplink(context: CheckContext, rows: list[PairRow], intact: int) -
     """Correct what the rows say about delivery, protection and the worst latency for ``uplinks: one``."""
     topology, overlay = context.topology, context.overlay
     uplinks = UplinkRoutes(topology, overlay)
-    failures = [uplinks.failed(colour) for colour in range(overlay.colours)]
+    scenarios = [uplinks.scenario(colour) for colour in range(overlay.colours)]
     corrected = []
     for best, source, dest in zip(rows, overlay.pair_source.tolist(), overlay.pair_dest.tolist(), strict=True):
         row = replace(best, protected=best.protected and uplinks.survives_single_failures(source, dest))
-        for colour, failed in enumerate(failures):
+        for colour, scenario in enumerate(scenarios):
             start, goal, _ = served_ends(topology, overlay, colour, source, dest)
-            for route in uplinks.between(start, goal, failed):
+            for route in uplinks.between(start, goal, scenario):
                 if route.path.arrives and float(route.latency_ms) > (row.worst_latency_ms or 0):
                     row = replace(
                         row, worst_latency_ms=float(route.latency_ms), worst_colour=context.colour_name(colour)

@@ -20,6 +20,7 @@ from momlint.analysers.routed.overlay.excerpt import BlockReport, Excerpt, RowGr
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.lint import Options
+from momlint.model.topology.uplinks import has_client_edges
 from momlint.run.workers.shards import TARGET
 from momlint.run.workers.work import JobInputs, Runner, UnitFault, Work
 
@@ -63,6 +64,8 @@ def _routed_topologies(path: str, options: Options) -> dict[int, LoadedTopology]
     for loaded in opened.topologies:
         if loaded.topology is None or loaded.topology.recovery_file is None:
             continue
+        if has_client_edges(loaded.topology):
+            continue  # The routes to an edge are those to its hubs, which may lie in other blocks.
         if any(analyser.name == "routed" for analyser in analysers_of(loaded)):
             routed[loaded.index] = loaded
     return routed

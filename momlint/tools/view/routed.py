@@ -420,7 +420,7 @@ class _PathTracer:
                 "cut", (self.picture.way(DrawnPath((), (), (), f"no path: {have_failed(down)}", arrives=False)),)
             )
         if (unsafe := outcomes.unsafe_uplinks(colour).get(number)) is not None:
-            return self._over_uplinks(unsafe.path, outcomes.uplinks.routes.describe(unsafe), outcome)
+            return self._over_uplinks(unsafe.path, outcomes.uplinks.routes.describe(unsafe, colour), outcome)
         taken = walk(overlay, colour, tail, head)
         stops = (*taken.brokers, taken.refused) if taken.refused != NO_HOP else taken.brokers
         cables = tuple(
@@ -432,8 +432,6 @@ class _PathTracer:
             description += f" and {written(outcome.latency_ms)} ms"
         if outcome.overruns:
             description += f", {describe_overruns(outcome.overruns)}"
-        if self.topology.uplinks == "one" and outcomes.uplinks.routes.obstacle(tail, head):
-            description += "; the other uplinks were not checked"
         way = self.picture.way(
             DrawnPath(
                 stops, cables, lines, says=description, arrives=taken.end == "arrived", refused=taken.refused != NO_HOP

@@ -20,11 +20,13 @@ import numpy as np
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, BudgetModel, Failed, Measure, Server
 from momlint.analysers.routed.budgets.trees import PathTree
 from momlint.analysers.routed.overlay import columns
+from momlint.analysers.routed.overlay.form import NO_ROW
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.model.topology.takeover import Role
 
 #: A line of ``path_lengths.smt2.j2``. The first number must cover the sum of the other two.
 BoundRow: TypeAlias = tuple[int, int, int]
@@ -52,8 +54,8 @@ class Choices:
     brokers: set[int] = field(default_factory=set)
     #: The only path, if the message has no choice and arrives.
     path: tuple[Arc, ...] | None = None
-    #: The brokers that may choose a next hop which is down or does not accept the message.
-    dropping: set[int] = field(default_factory=set)
+    #: The first next hop of each broker that is down or does not accept the message.
+    dropping: dict[int, int] = field(default_factory=dict)
 
     @classmethod
     def of_arcs(cls, source: int, dest: int, arcs: Collection[Arc]) -> Choices:
@@ -73,9 +75,39 @@ class Choices:
         taken: dict[int, Arc] = {}
         broker = self.source
         while broker not in taken and (arcs := self.steps[broker]):
-            arc = taken[broker] = min(arcs)
-            broker = arc.head
+            arc = min(arcs)
+            if self.dropping.get(broker, arc.head) < arc.head:
+                break
+            taken[broker], broker = arc, arc.head
         return tuple(taken.values())
+
+    def lost_path(self) -> tuple[int, ...] | None:
+        """Return the brokers of a path that loops or ends early, or None if every choice arrives."""
+        safe = {self.dest}
+        path = [] if self.source in safe else [self.source]
+        while path:
+            broker = path[-1]
+            if broker in self.dropping or not self.steps[broker]:
+                return tuple(path)
+            onward = next((arc.head for arc in self.steps[broker] if arc.head not in safe), None)
+            if onward is None:
+                safe.add(path.pop())
+            elif onward in path:
+                return (*path, onward)
+            else:
+                path.append(onward)
+        return None
+
+    def with_uplinks(self, first: Sequence[Arc], last: Sequence[Arc]) -> Choices:
+        """Extend the choices between two hubs by the parallel uplinks at each end. A transit broker has none."""
+        source, dest = first[0].tail if first else self.source, last[0].head if last else self.dest
+        steps = {**self.steps, dest: []}
+        if first:
+            steps[source] = list(first)
+        if last and self.dest != dest:
+            steps[self.dest] = list(last)
+        links = self.links.union(arc.link for arc in (*first, *last))
+        return Choices(source, dest, steps, links, {*self.brokers, self.source, dest}, dropping=self.dropping)
 
     def bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
         """Return the witness's bound on the paths, or None if none arrives, and add their steps to `rows`.
@@ -280,12 +312,14 @@ class PathSearch:
 
 
 class Towards:
-    """The choices of the messages for one destination."""
+    """The choices of the messages for one destination. With `edge`, they are for that client of the hub `dest`."""
 
-    def __init__(self, model: BudgetModel, dest: int) -> None:
+    def __init__(self, model: BudgetModel, dest: int, edge: int | None = None) -> None:
         self._model = model
         self.dest = dest
-        self._takes_shortest_paths = not model.leaves_shortest_paths(dest)
+        self._edge = edge
+        self._takes_shortest_paths = not model.leaves_shortest_paths(dest) and edge is None
+        self._over_hub: dict[int, Towards] = {}
         self._first_arcs: dict[tuple[int, Failed], list[Arc]] = {}
         self._changed_hops: dict[int, dict[int, int]] = {}
 
@@ -298,36 +332,91 @@ class Towards:
         if self._takes_shortest_paths:
             return self.shortest_choices(source, failed)
         model = self._model
+        if model.follows_hubs(source, self.dest):
+            return self._over_cheapest_uplinks(source, failed, has_failure=has_failure)
         uses_tables = not (model.replaces_tables and has_failure)
         computes = model.computes_routes and (has_failure or not model.replaces_tables)
-        static = model.static_routes.get(self.dest, {}) if uses_tables else {}
         known_failed = failed if model.topology.heals else NOTHING_FAILED
         choices = Choices(source, self.dest, {self.dest: []})
+        if self._edge is not None and uses_tables and self._static_hop(self.dest, failed, choices) is not None:
+            # The hub passes the message on instead of delivering it, so it never arrives.
+            choices.dest, choices.steps = self._edge, {self._edge: []}
         computing, waiting = [], [source]
         while waiting:
             broker = waiting.pop()
             if broker in choices.steps:
                 continue
-            next_hops = []
-            if broker in static:
-                # The route depends on its next hop, even if no link leads there.
-                choices.brokers.add(static[broker])
-                choices.links.update(arc.link for arc in model.hops[broker].get(static[broker], ()))
-                if not self._is_withdrawn(broker, static[broker], failed):
-                    next_hops = [static[broker]]
+            static = self._static_hop(broker, failed, choices) if uses_tables else None
+            next_hops = [] if static is None else [static]
             if computes and not next_hops:
                 next_hops = list(dict.fromkeys(arc.head for arc in self._shortest_arcs(broker, known_failed)))
                 computing.append(broker)
             choices.steps[broker] = self._taken(broker, next_hops, failed)
-            if len({arc.head for arc in choices.steps[broker]}) < len(next_hops):
-                choices.dropping.add(broker)
+            if refused := set(next_hops).difference(arc.head for arc in choices.steps[broker]):
+                choices.dropping[broker] = min(refused)
             waiting += (arc.head for arc in choices.steps[broker])
         supporting = [arc for arcs in choices.steps.values() for arc in arcs]
-        if static:  # The shortest paths decide a next hop, even where a static route then leaves them.
+        if self._edge is not None or self.dest in model.static_routes:
+            # The shortest paths decide a next hop, even where a static route then leaves them.
             supporting += self._all_shortest_arcs(computing, known_failed)
         choices.links.update(arc.link for arc in supporting)
         choices.brokers.update(arc.head for arc in supporting)
         return choices
+
+    def static_row(self, broker: int, failed: Failed, choices: Choices | None = None) -> int:
+        """Return the static route that is in force at a broker, or `NO_ROW`. Add what that depends on to `choices`."""
+        model = self._model
+        if model.replaces_tables and any(failed):
+            return NO_ROW
+        own_rows = () if self._edge is None else model.edge_rows[self._edge].get(broker, ())
+        for row in (*own_rows, *model.static_rows(broker, self.dest)):
+            next_hop = model.topology.table_rows[row].via
+            parallel = model.hops[broker].get(next_hop, ())
+            if next_hop == self._edge and broker == self.dest:
+                break  # The hub delivers the message anyway.
+            if choices is not None:
+                # The route depends on its next hop, even if no link leads there.
+                choices.brokers.add(next_hop)
+                choices.links.update(arc.link for arc in parallel)
+            # An uplink that the edge does not use is down.
+            has_lost_links = bool(parallel) and all(arc.link in failed.links for arc in parallel)
+            is_unused_uplink = bool(parallel) and next_hop == self._edge
+            if not (model.withdraws_routes and (has_lost_links or is_unused_uplink or next_hop in failed.brokers)):
+                return row
+        return NO_ROW
+
+    def _static_hop(self, broker: int, failed: Failed, choices: Choices | None = None) -> int | None:
+        row = self.static_row(broker, failed, choices)
+        return None if row == NO_ROW else self._model.topology.table_rows[row].via
+
+    def _over_cheapest_uplinks(self, source: int, failed: Failed, *, has_failure: bool) -> Choices:
+        """Follow a message if each edge uses the hub of its cheapest working uplink, as in the overlay."""
+        model, dest = self._model, self.dest
+        direct = model.hops[source].get(dest, []) if model.is_edge[source] and model.is_edge[dest] else []
+        start, first = self._attachment(source, "publishers", failed)
+        end, last = self._attachment(dest, "subscribers", failed)
+        if arcs := _cheapest(direct, failed):
+            return Choices.of_arcs(source, dest, arcs)
+        if start is None or end is None:
+            return Choices(source, dest, {source: [], dest: []})
+        return self._towards_hub(end).choices(start, failed, has_failure=has_failure).with_uplinks(first, last)
+
+    def _attachment(self, broker: int, role: Role, failed: Failed) -> tuple[int | None, list[Arc]]:
+        """Return the transit broker at one end of a route, if any, and the uplinks that join it to the end."""
+        if not self._model.is_edge[broker]:
+            return broker, []
+        working = [(hub, arc) for hub, arc in self._model.uplinks(broker, role) if not failed.stops(arc)]
+        if not working:
+            return None, []
+        used = working[0][0]
+        return used, _cheapest([arc for hub, arc in working if hub == used], failed)
+
+    def _towards_hub(self, hub: int) -> Towards:
+        if hub == self.dest:
+            return self
+        if hub not in self._over_hub:
+            self._over_hub[hub] = Towards(self._model, hub, self.dest if self.dest in self._model.edge_rows else None)
+        return self._over_hub[hub]
 
     def shortest_choices(self, source: int, failed: Failed) -> Choices:
         """Like `choices`, but faster, if the message always takes a shortest working path."""
@@ -344,15 +433,20 @@ class Towards:
         path = tuple(arcs) if len(arcs) == len(steps) - 1 else None
         return Choices(source, self.dest, steps, {arc.link for arc in arcs}, {arc.head for arc in arcs}, path)
 
-    def by_recovery_tables(self, source: int, colour: int) -> Choices:
-        """Follow a message through the recovery tables of a colour."""
+    @property
+    def column(self) -> int:
+        """Return the broker whose entries in the overlay the messages follow."""
+        return self.dest if self._edge is None else self._edge
+
+    def by_recovery_tables(self, source: int, colour: int, failed: Failed | None = None) -> Choices:
+        """Follow a message through the recovery tables of a colour. `failed` replaces the failures of that colour."""
         overlay = self._model.overlay
-        failed = failed_in(overlay, colour)
+        failed = failed_in(overlay, colour) if failed is None else failed
         choices = Choices(source, self.dest, {self.dest: []})
         broker = source
         while broker not in choices.steps:
             changes = (hop for hop, colours in self.changed_hops(broker).items() if colours >> colour & 1)
-            next_hop = next(changes, int(overlay.base[self.dest, broker]))
+            next_hop = next(changes, int(overlay.base[self.column, broker]))
             parallel = self._model.hops[broker].get(next_hop, ())
             choices.links.update(arc.link for arc in parallel)
             choices.brokers.update((broker, *(arc.head for arc in parallel)))
@@ -360,6 +454,12 @@ class Towards:
             if choices.steps[broker]:
                 broker = next_hop
         return choices
+
+    @cached_property
+    def changing_colours(self) -> frozenset[int]:
+        """Return the colours in which the recovery table of a transit broker overrides the base."""
+        colours, locations, _ = self._deltas
+        return frozenset(colours[~np.array(self._model.is_edge)[locations]].tolist())
 
     def changed_hops(self, broker: int) -> dict[int, int]:
         """Return the colours in which the recovery table of a broker overrides the base, by their next hop."""
@@ -374,34 +474,29 @@ class Towards:
     @cached_property
     def _deltas(self) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int32]]:
         """Return the colour, the broker and the next hop of each delta for the destination."""
-        part = columns.towards(self._model.overlay, columns.DestinationBlock(self.dest, self.dest + 1))
+        part = columns.towards(self._model.overlay, columns.DestinationBlock(self.column, self.column + 1))
         return part.keys.colour_of(part.delta_key), part.keys.loc_of(part.delta_key), part.delta_next
 
     def detours(self, path: Sequence[int], failed: Failed) -> tuple[int, ...]:
         """Return the brokers of a path whose static route applies and starts no shortest path."""
-        static = self._model.static_routes.get(self.dest, {})
-        known_failed = failed if self._model.topology.heals else NOTHING_FAILED
+        model = self._model
+        if self.dest in model.hub_routed and model.is_edge[self.dest]:
+            hub, _ = self._attachment(self.dest, "subscribers", failed)
+            return () if hub is None else self._towards_hub(hub).detours(path, failed)
+        known_failed = failed if model.topology.heals else NOTHING_FAILED
         brokers = []
         for broker in path:
-            applies = broker in static and not self._is_withdrawn(broker, static[broker], failed)
-            shortest = {arc.head for arc in self._shortest_arcs(broker, known_failed)}
-            if applies and static[broker] not in shortest:
+            static = None if model.follows_hubs(broker, self.dest) else self._static_hop(broker, failed)
+            if static is not None and all(arc.head != static for arc in self._shortest_arcs(broker, known_failed)):
                 brokers.append(broker)
         return tuple(brokers)
-
-    def _is_withdrawn(self, broker: int, next_hop: int, failed: Failed) -> bool:
-        parallel = self._model.hops[broker].get(next_hop, ())
-        has_lost_links = bool(parallel) and all(arc.link in failed.links for arc in parallel)
-        return self._model.withdraws_routes and (has_lost_links or next_hop in failed.brokers)
 
     def _taken(self, broker: int, next_hops: Sequence[int], failed: Failed) -> list[Arc]:
         """Return the cheapest working arcs to each next hop that accepts the message."""
         taken: list[Arc] = []
         for next_hop in next_hops:
-            working = [arc for arc in self._model.hops[broker].get(next_hop, ()) if not failed.stops(arc)]
-            if working and (next_hop == self.dest or not self._model.is_stub[next_hop]):
-                least = min(arc.cost for arc in working)
-                taken += (arc for arc in working if arc.cost == least)
+            if next_hop == self.dest or not self._model.is_stub[next_hop]:
+                taken += _cheapest(self._model.hops[broker].get(next_hop, ()), failed)
         return taken
 
     def _shortest_arcs(self, broker: int, failed: Failed) -> list[Arc]:
@@ -435,6 +530,13 @@ class Towards:
                 arcs += onward
                 waiting += (arc.head for arc in onward)
         return arcs
+
+
+def _cheapest(parallel: Sequence[Arc], failed: Failed) -> list[Arc]:
+    """Return the cheapest of some parallel arcs that work."""
+    working = [arc for arc in parallel if not failed.stops(arc)]
+    least = min((arc.cost for arc in working), default=0)
+    return [arc for arc in working if arc.cost == least]
 
 
 def failed_in(overlay: Overlay, colour: int) -> Failed:

@@ -2,6 +2,7 @@
 
 It reads the topology and not the computed next hops of `Overlay`, so that its users check those too. Only recovery
 tables come from the overlay. A *colour* is a failure scenario, and a *stub* is a broker that no path leads through.
+An *edge* is a broker without transit.
 """
 
 from __future__ import annotations
@@ -14,7 +15,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from momlint.base.decimals import decimal_of
+from momlint.model.topology.static_rows import hidden_rows, rows_naming
 from momlint.model.topology.takeover import Role, server_of, targets_of
+from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -116,6 +119,9 @@ class BudgetModel:
             self.hops[arc.tail].setdefault(arc.head, []).append(arc)
             self.arcs_into[arc.head].append(arc)
         self.is_stub = stubs_of(topology)
+        self.is_edge = [not broker.transit for broker in topology.brokers]
+        self.hub_routed = hub_routed(topology)
+        self._uplinks: dict[tuple[int, Role], list[tuple[int, Arc]]] = {}
         #: The transit brokers that each broker has an arc to, and those that have an arc to it, each with that arc.
         self.transit_heads: list[list[tuple[int, Arc]]] = [[] for _ in topology.brokers]
         self.transit_tails: list[list[tuple[int, Arc]]] = [[] for _ in topology.brokers]
@@ -180,15 +186,59 @@ class BudgetModel:
 
     @cached_property
     def static_routes(self) -> dict[int, dict[int, int]]:
-        """Return the next hops of ``routing.tables``, by destination and then by broker. The first route wins."""
+        """Return the index of each row of ``routing.tables``, by destination and then by broker. The first row wins."""
         routes: dict[int, dict[int, int]] = {}
         if self.has_recovery:
             return routes
-        for row in self.topology.table_rows:
+        for index, row in enumerate(self.topology.table_rows):
             for dest in row.destinations:
                 if dest != row.location:
-                    routes.setdefault(dest, {}).setdefault(row.location, row.via)
+                    routes.setdefault(dest, {}).setdefault(row.location, index)
         return routes
+
+    def static_rows(self, broker: int, dest: int) -> list[int]:
+        """Return the rows of a broker for a destination. It takes the first that is not withdrawn."""
+        first = self.static_routes.get(dest, {}).get(broker)
+        return [] if first is None else [first, *self._hidden_rows.get((dest, broker), ())]
+
+    def static_hops(self, broker: int, dest: int) -> list[int]:
+        """Return the next hops of `static_rows`."""
+        return [self.topology.table_rows[row].via for row in self.static_rows(broker, dest)]
+
+    @cached_property
+    def _hidden_rows(self) -> dict[tuple[int, int], list[int]]:
+        return hidden_rows(self.topology)
+
+    @cached_property
+    def edge_rows(self) -> dict[int, dict[int, list[int]]]:
+        """Return the static routes that name an edge itself, and so precede those for its hub. See `rows_naming`."""
+        edges = {dest for dest in self.hub_routed if self.is_edge[dest]}
+        return {} if self.has_recovery or not edges else rows_naming(self.topology, edges)
+
+    def edge_hops(self, broker: int, edge: int) -> list[int]:
+        """Return the next hops of a broker's `edge_rows` for one edge."""
+        return [self.topology.table_rows[row].via for row in self.edge_rows.get(edge, {}).get(broker, ())]
+
+    def uplinks(self, edge: int, role: Role) -> list[tuple[int, Arc]]:
+        """Return the hub and the arc of each uplink that serves an edge's publishers or subscribers, cheapest first."""
+        if (edge, role) not in self._uplinks:
+            if role == "publishers":
+                links = [(head, arc) for head, parallel in self.hops[edge].items() for arc in parallel]
+            else:
+                links = [(arc.tail, arc) for arc in self.arcs_into[edge]]
+            uplinks = [(hub, arc) for hub, arc in links if not self.is_edge[hub]]
+            self._uplinks[edge, role] = sorted(uplinks, key=lambda uplink: (uplink[1].cost, uplink[0]))
+        return self._uplinks[edge, role]
+
+    def follows_hubs(self, source: int, dest: int) -> bool:
+        """Return whether a message enters or leaves at the hub of an edge, and follows the routes between hubs."""
+        return dest in self.hub_routed and source != dest and (self.is_edge[source] or self.is_edge[dest])
+
+    def has_uplink_choice(self, source: int, dest: int) -> bool:
+        """Return whether several pairs of uplinks could carry a message."""
+        first = len(self.uplinks(source, "publishers")) if self.is_edge[source] else 1
+        last = len(self.uplinks(dest, "subscribers")) if self.is_edge[dest] else 1
+        return source != dest and first * last > 1
 
     @property
     def computes_routes(self) -> bool:
@@ -208,11 +258,11 @@ class BudgetModel:
     def leaves_shortest_paths(self, dest: int) -> bool:
         """Return whether a message for `dest` may follow anything but the shortest working paths."""
         always_computes = self.computes_routes and self.topology.heals and not self.replaces_tables
-        return not always_computes or dest in self.static_routes
+        return not always_computes or dest in self.static_routes or dest in self.hub_routed
 
     def may_tie(self, measure: Measure) -> bool:
         """Return whether two equally cheap paths may differ in a measure."""
-        if self.computes_routes and not self.static_routes.keys().isdisjoint(self.by_destination):
+        if self.computes_routes and not self.hub_routed.union(self.static_routes).isdisjoint(self.by_destination):
             return True
         if self.computes_routes:
             return any(

@@ -29,10 +29,11 @@ class Router:
         """Return the choices of a message. `is_outward` searches from the source, and affects only the speed."""
         if source == dest:
             return Choices(source, dest, {dest: []}, path=())
-        choices = Choices.of_arcs(source, dest, self._shortest_arcs(source, dest, failed, is_outward=is_outward))
-        static = self._model.static_routes.get(dest)
-        if static is None or static.keys().isdisjoint(choices.steps):
-            return choices
+        if not self._model.follows_hubs(source, dest):
+            choices = Choices.of_arcs(source, dest, self._shortest_arcs(source, dest, failed, is_outward=is_outward))
+            static = self._model.static_routes.get(dest)
+            if static is None or static.keys().isdisjoint(choices.steps):
+                return choices
         if dest not in self._static:
             self._static[dest] = Towards(self._model, dest)
         return self._static[dest].choices(source, failed, has_failure=any(failed))

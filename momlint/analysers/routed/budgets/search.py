@@ -68,7 +68,8 @@ class RouteSearch:
             self._groups[budget.topic] = groups_of_ends[ends]
 
         # A budget for normal operation alone needs no failures, unless other rules need them too.
-        tolerate = topology.tolerate if topology.table_rows or implied.selects_failures(topology) else None
+        needs_failures = topology.table_rows or model.hub_routed or implied.selects_failures(topology)
+        tolerate = topology.tolerate if needs_failures else None
         self.selects_failures = tolerate is not None
         routes = _in_search_order(groups_of_ends.values())
         self._query = LengthQuery(routes, tolerate or Tolerate(), implied.MAX_IMPLIED, solver, seconds)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from momlint.analysers.routed.budgets.longest import Choices, PathSearch, Towards, failed_in, first_colour
+from momlint.analysers.routed.budgets.longest import PathSearch, Towards, failed_in, first_colour
 from momlint.analysers.routed.budgets.model import BudgetModel, Server
 from momlint.analysers.routed.overlay.following import walk
 
@@ -79,6 +79,11 @@ class TieSearch:
     def _suspects(self, dest: int) -> set[int]:
         """Return the brokers that may lose a message after a tie. Each such message passes one of them."""
         model, suspects = self._model, set(self._exposed)
+        if dest in model.hub_routed and model.is_edge[dest]:
+            hubs = {hub for hub, _ in model.uplinks(dest, "subscribers")}
+            for hub in hubs:
+                suspects.update(broker for broker in model.static_routes.get(hub, ()) if not model.is_stub[broker])
+            return suspects.union(model.edge_rows.get(dest, ()))
         static = model.static_routes.get(dest, {})
         for broker in static:
             senders = {arc.tail for arc in model.arcs_into[broker]} - {dest}
@@ -92,7 +97,7 @@ class TieSearch:
         losing = 0
         for broker in brokers:
             for part, choices in self._paths.divided(towards, broker, colours & self._paths.working(broker) & ~losing):
-                if _lost_path(choices) is not None:
+                if choices.lost_path() is not None:
                     losing |= part
         return losing
 
@@ -100,11 +105,13 @@ class TieSearch:
         self, towards: Towards, homes: Iterable[int], subscriber: Server, colours: int
     ) -> Iterator[LosingTie]:
         for publisher in self._model.servers_of(homes, "publishers"):
+            if towards.dest in self._model.hub_routed and self._model.has_uplink_choice(publisher.broker, towards.dest):
+                continue  # MOM308 follows the ties behind each uplink.
             for part, choices in self._paths.divided(
                 towards, publisher.broker, colours & self._paths.serving(publisher)
             ):
                 may_arrive = any(arc.head == towards.dest for arcs in choices.steps.values() for arc in arcs)
-                lost = _lost_path(choices) if may_arrive else None
+                lost = choices.lost_path() if may_arrive else None
                 if lost is None:
                     continue
                 colour = first_colour(part)
@@ -114,21 +121,3 @@ class TieSearch:
                     detours = towards.detours(lost, failed_in(self._overlay, colour))
                     yield LosingTie(colour, (publisher.home, subscriber.home), lost, tuple(own.brokers), detours)
                     break
-
-
-def _lost_path(choices: Choices) -> tuple[int, ...] | None:
-    """Return the brokers of a path that loops or ends early, or None if every choice arrives."""
-    safe = {choices.dest}
-    path = [] if choices.source in safe else [choices.source]
-    while path:
-        broker = path[-1]
-        if broker in choices.dropping or not choices.steps[broker]:
-            return tuple(path)
-        onward = next((arc.head for arc in choices.steps[broker] if arc.head not in safe), None)
-        if onward is None:
-            safe.add(path.pop())
-        elif onward in path:
-            return (*path, onward)
-        else:
-            path.append(onward)
-    return None

@@ -106,7 +106,10 @@ def _traits(model: BudgetModel) -> dict[int, list[Hashable]]:
     for index, broker in enumerate(topology.brokers):
         if model.is_stub[index] and index not in unique:
             targets = tuple(targets_of(topology.takeover, index, role) for role in ROLES)
-            static = frozenset(model.static_routes.get(index, {}).items())
+            static = frozenset(
+                (location, tuple(model.static_hops(location, index)), tuple(model.edge_hops(location, index)))
+                for location in model.static_routes.get(index, ())
+            )
             traits[index] = [broker.processing_ms, forwarders_before[index], broker_sets[index], targets, static]
     for index, link in enumerate(topology.links):
         lengths = link.cost, link.cost_back, link.latency_ms, link.latency_ms_back, link.has_latency

@@ -266,7 +266,8 @@ class CheckerInput:
     def rows_beside(self, rows: NextHops, computed: NextHops) -> NextHops:
         """Return the next hops in every state when the static routes `rows` override the `computed` ones.
 
-        ``static_rows: withdraw`` removes a static route while its next hop, or every link to that hop, is down.
+        ``static_rows: withdraw`` removes a static route while its next hop, or every link to that hop, is down. The
+        next wider route then applies.
         """
         size = self.n**2
         cell = np.flatnonzero(rows.base != NO_HOP)
@@ -281,18 +282,35 @@ class CheckerInput:
         is_unlinked = np.append(linked_hops, -1)[hop_index] != static_hops
         hop_index[is_unlinked] = linked_hops.size
         withdrawing_states = len(self.states.failed) if self.topology.withdraws_rows else 0
-        # A withdrawn static route falls back to the computed next hop.
+        wider = self._wider_hops()
+        number_of_hop = {hop: number for number, hop in enumerate(linked_hops.tolist())} if wider else {}
+        # A withdrawn static route falls back to a wider one, or else to the computed next hop.
         for state in range(withdrawing_states):
             failed_brokers, dead_arcs = self.down(state)
             live = np.arange(linked_hops.size + 1) == linked_hops.size
             live[hop_of_arc[~dead_arcs]] = True
             key = state * size + cell[failed_brokers[via] | ~live[hop_index]]
+            instead = computed.at(key)
+            for position, withdrawn in enumerate((key % size).tolist() if wider else ()):
+                for next_hop in wider.get(withdrawn, ()):
+                    number = number_of_hop.get(withdrawn % self.n * self.n + next_hop, linked_hops.size)
+                    if live[number] and not failed_brokers[next_hop]:
+                        instead[position] = next_hop
+                        break
             keys.append(key)
-            hops.append(computed.at(key))
+            hops.append(instead)
         key = np.concatenate(keys)
         order = np.argsort(key)
         base = np.where(rows.base == NO_HOP, computed.base, rows.base)
         return NextHops(base, key[order], np.concatenate(hops)[order])
+
+    def _wider_hops(self) -> dict[int, list[int]]:
+        """Return the next hops of the static routes that a narrower one hides, by cell and narrowest first."""
+        ranked: dict[int, list[tuple[int, int]]] = {}
+        for row in self.topology.table_rows:
+            for hidden in row.hidden:
+                ranked.setdefault(hidden.broker * self.n + row.location, []).append((hidden.depth, row.via))
+        return {cell: [via for _, via in sorted(hops)] for cell, hops in ranked.items()}
 
     def recovery_hops(self, rows: RecoveryTable) -> NextHops:
         """Return the next hops in the recovery tables. Raise `InvalidCertificate` if covered entries overlap.

@@ -95,6 +95,8 @@ def longer_routes(context: CheckContext) -> tuple[NDArray[np.int64], NDArray[np.
     dests = overlay.destinations
     _, row_of = hops_towards(overlay, colour, dests)
     longer = row_of != NO_ROW
+    # The best uplink of an edge is not the one that it must use.
+    longer[context.has_several_hubs[dests]] = False
     configured = np.flatnonzero(longer.any(axis=1))
     step = max(1, configured.size if overlay.routed is None else _BLOCK // overlay.n)
     for first in range(0, configured.size, step):

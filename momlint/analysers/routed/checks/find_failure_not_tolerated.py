@@ -256,8 +256,7 @@ def static_route_failures(
     keys = context.overlay.keys
     lost = None
     if promise is not None:
-        withdrawn = context.topology.withdraws_rows and context.topology.protocol == "shortest-path"
-        if withdrawn and context.has_rows:
+        if context.changes_kept_routes:
             lost = _lost_in_colours(context, promise)
         else:
             lost = _lost_under_tolerated_failures(context, promise)
@@ -375,7 +374,7 @@ def _lost_under_tolerated_failures(context: CheckContext, tolerate: Tolerate) ->
 
 
 def _lost_in_colours(context: CheckContext, tolerate: Tolerate) -> _Lost:
-    """Return the deliveries that tolerated failures break when static routes are withdrawn.
+    """Return the deliveries that tolerated failures break, if static routes are withdrawn or edges change hubs.
 
     In this mode, every tolerated failure has a declared or implied colour (see `ImpliedFailures`).
     """

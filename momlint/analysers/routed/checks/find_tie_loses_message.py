@@ -16,6 +16,7 @@ from momlint.analysers.routed.checks.find_failure_not_tolerated import path_brea
 from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.elements import with_failures
+from momlint.analysers.routed.overlay.following import entry
 from momlint.analysers.routed.overlay.form import NO_ROW
 from momlint.analysers.routed.overlay.ragged import distinct, without
 from momlint.analysers.routed.query_runner import QueryRunner
@@ -47,7 +48,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
 def _with_tolerated_failures(context: CheckContext) -> CheckContext:
     """Add a colour for each tolerated failure that can break a fixed path. Routes that change have theirs already."""
     topology, overlay = context.topology, context.overlay
-    routes_change = topology.heals or (topology.withdraws_rows and context.has_rows)
+    routes_change = topology.heals or context.changes_kept_routes
     if topology.tolerate is None or routes_change or not context.is_whole("groups", "failures.tolerate"):
         return context
     added = with_failures(overlay, context.cutting.elements, path_breaking_failures(context, topology.tolerate))
@@ -76,7 +77,7 @@ def _blamed_row(context: CheckContext, tie: LosingTie) -> int:
     """Return the static route that loses the message, or `NO_ROW` if fixed routes lead into a failure."""
     if context.keeps and not context.without_failure[tie.colour] and not tie.loops:
         return NO_ROW
-    return int(context.overlay.base_row[tie.arrives[-1], tie.detours[-1]])
+    return entry(context.overlay, tie.colour, tie.arrives[-1], tie.detours[-1])[1]
 
 
 def _draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:

@@ -170,20 +170,11 @@ class BudgetScope:
 
     def _entries(self, towards: Towards, route: WorstRoute) -> Iterator[tuple[int, int, int]]:
         """Yield each broker that a message may reach, with its own next hop and the index of its static route."""
-        static = self.model.static_routes.get(towards.dest, {})
         choices = towards.choices(route.ends[0], route.failed, has_failure=any(route.failed))
         for broker, arcs in choices.steps.items():
             next_hop = min((arc.head for arc in arcs), default=NO_HOP)
-            yield broker, next_hop, self._rows[broker, towards.dest] if static.get(broker) == next_hop else NO_ROW
-
-    @cached_property
-    def _rows(self) -> dict[tuple[int, int], int]:
-        """Return the index of the first static route of each broker and destination."""
-        rows: dict[tuple[int, int], int] = {}
-        for index, row in enumerate(self.model.topology.table_rows):
-            for dest in row.destinations:
-                rows.setdefault((row.location, dest), index)
-        return rows
+            row = NO_ROW if self.model.follows_hubs(broker, towards.dest) else towards.static_row(broker, route.failed)
+            yield broker, next_hop, row
 
 
 def _own_paths(measure: Measure, *, with_failures: bool) -> list[Aspect]:

@@ -16,6 +16,7 @@ import numpy as np
 
 from momlint.analysers.routed.diagnosis.places import SourceMap
 from momlint.analysers.routed.diagnosis.topic_names import TopicNames
+from momlint.analysers.routed.overlay.arcs import unconnected
 from momlint.analysers.routed.overlay.build import pairs_towards
 from momlint.analysers.routed.overlay.elements import Elements, first_colours, with_failures
 from momlint.analysers.routed.overlay.following import MessagePath, reached_from, walk
@@ -30,6 +31,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
 from momlint.findings import Affected, RelatedDraft, Witness
 from momlint.model.topology.takeover import split_brokers
+from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -185,8 +187,56 @@ class EngineResults(SourceMap):
         return "heal" if self.topology.heals else "keep"
 
     @cached_property
+    def changes_kept_routes(self) -> bool:
+        """Return whether a failure can change a next hop although the brokers keep their routes."""
+        from momlint.analysers.routed.recovery.implied import changes_kept_routes
+
+        return changes_kept_routes(self.topology)
+
+    @cached_property
+    def is_hub_routed(self) -> NDArray[np.bool_]:
+        """Mark the destinations of `hub_routed` (bool[N])."""
+        is_routed = np.zeros(self.overlay.n, np.bool_)
+        is_routed[list(hub_routed(self.topology))] = True
+        return is_routed
+
+    def chooses_hubs(self, sources: NDArray[np.integer], dests: NDArray[np.integer]) -> NDArray[np.bool_]:
+        """Mark the pairs whose messages follow configured routes between one of several pairs of uplinks."""
+        if not self.is_hub_routed.any():
+            return np.zeros(len(dests), np.bool_)
+        from momlint.analysers.routed.overlay.hubs import uplink_counts
+
+        outward, inward = uplink_counts(self.overlay)
+        chooses: NDArray[np.bool_] = self.is_hub_routed[dests] & (outward[sources] * inward[dests] > 1)
+        return chooses
+
+    @cached_property
+    def has_several_hubs(self) -> NDArray[np.bool_]:
+        """Mark the edges whose messages follow the configured routes for any of several uplinks (bool[N])."""
+        if not self.is_hub_routed.any():
+            return self.is_hub_routed
+        from momlint.analysers.routed.overlay.hubs import uplink_counts
+
+        return self.is_hub_routed & (uplink_counts(self.overlay)[1] > 1)
+
+    def without_uplink_losses(self, keys: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Drop the failed deliveries that have a path and a choice of hubs. MOM308 follows those over each uplink."""
+        if not self.is_hub_routed.any():
+            return keys
+        colours, dests, sources = self.overlay.keys.split(keys)
+        is_dropped = self.chooses_hubs(sources, dests)
+        for colour in distinct(colours[is_dropped]).tolist():
+            chosen = np.flatnonzero(is_dropped & (colours == colour))
+            ((_, is_cut),) = unconnected(self.overlay, np.array([colour]), sources[chosen], dests[chosen])
+            is_dropped[chosen[is_cut]] = False
+        return keys[~is_dropped]
+
+    @cached_property
     def not_arriving(self) -> NDArray[np.int64]:
-        """Return the required deliveries that fail, encoded as in `refuted`."""
+        """Return the required deliveries that fail, encoded as in `refuted`. See `without_uplink_losses`."""
+        return self.without_uplink_losses(self._not_arriving_in_overlay())
+
+    def _not_arriving_in_overlay(self) -> NDArray[np.int64]:
         known = None if self.block_report is None else self.block_report.required
         overlay, query, subject = self.overlay, self._required("arrive"), phrase("whether-routes-deliver")
         if overlay.routed is None or not overlay.heals:
@@ -206,6 +256,9 @@ class EngineResults(SourceMap):
         else:
             source, dest = self._pairs_at_risk(colours)
         unused = ~among(overlay.keys.pair(source, dest), overlay.keys.pair(overlay.pair_source, overlay.pair_dest))
+        if overlay.transit is not None and self.is_hub_routed.any():
+            # These messages share the fate of those between their hubs.
+            unused &= ~self.chooses_hubs(source, dest) & (overlay.transit[source] | ~self.is_hub_routed[dest])
         return RoutingQuery("arrive", source[unused], dest[unused], colours)
 
     def _pairs_at_risk(self, colours: NDArray[np.int32]) -> tuple[NDArray[np.int32], NDArray[np.int32]]:

@@ -72,4 +72,5 @@ def _not_arriving(context: EngineResults, colours: NDArray[np.int64], pairs: NDA
     is_new = ~np.isin(pairs, overlay.keys.pair(overlay.pair_source, overlay.pair_dest))
     sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(distinct(pairs[is_new])))
     query = RoutingQuery("arrive", sources, dests, distinct(colours[is_new]).astype(np.int32))
-    return np.concatenate((context.not_arriving, context.refuted(query, phrase("whether-failover-delivers"))))
+    moved = context.refuted(query, phrase("whether-failover-delivers"))
+    return np.concatenate((context.not_arriving, context.without_uplink_losses(moved)))

@@ -278,6 +278,7 @@ class RecoveryFacts:
         colour, dest, loc = overlay.keys.split(keys)
         down = overlay.failed_broker[colour, loc] | overlay.failed_broker[colour, dest]
         keep = ~down & self.known[colour] & (rows != NO_ROW)
+        keep[keep] = self.table.to[rows[keep]] == dest[keep]  # The entries for an edge repeat those for its hub.
         return _by_row(rows[keep], keys[keep])
 
     # -- MOM406 -------------------------------------------------------------------------------------------------
@@ -300,6 +301,8 @@ class RecoveryFacts:
                 keys.append(key)
         rows = np.array([self._entry(key)[1] for key in keys], np.int64)
         is_configured = rows != NO_ROW
+        dests = packing.dest_of(np.array(keys, np.int64))
+        is_configured[is_configured] = self.table.to[rows[is_configured]] == dests[is_configured]
         return _by_row(rows[is_configured], np.array(keys, np.int64)[is_configured])
 
     def _entry(self, key: int) -> tuple[int, int]:

@@ -10,14 +10,15 @@ from typing import Final
 from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
 from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
-from momlint.analysers.routed.query_runner import BEST_UPLINK, UndecidedScope
+from momlint.analysers.routed.overlay.following import entry
+from momlint.analysers.routed.overlay.form import NO_ROW
 from momlint.analysers.routed.requests import UplinksRequest
-from momlint.analysers.routed.uplinks.network import Attachment, UplinkNetwork
-from momlint.analysers.routed.uplinks.search import Example, Record, Scenario, UplinkSearch
+from momlint.analysers.routed.uplinks.network import Attachment, Scenario, UplinkNetwork
+from momlint.analysers.routed.uplinks.search import Example, Record, UplinkSearch
 from momlint.base.components import DisjointSets
 from momlint.base.decimals import written
-from momlint.base.phrasing import counted, listed, phrase
-from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.base.phrasing import counted, phrase
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Subject, Witness
 
 _KEEPS: Final = "an edge keeps any uplink that works"
 
@@ -43,12 +44,8 @@ class UplinkFindings:
         return float(max(lengths, default=0) * self._model.unit)
 
     def record_queries(self) -> None:
-        """Leave the unchecked topics undecided, and queue the results of the others for the solver."""
+        """Queue the results for the solver."""
         ask, results = self._context.ask, self._results
-        for reason, topics in results.unchecked.items():
-            names = self._names(topics)
-            subject = phrase("whether-routes-hold-on-uplinks", routes=listed(names) if names else "all brokers")
-            ask.leave_undecided(subject, reason, UndecidedScope(names or None, BEST_UPLINK))
         # The solver reads the scenarios from the topology, so the search must have covered all of them.
         if not results.checked or any(colour.incomplete for colour in self._topology.colours):
             return
@@ -60,11 +57,18 @@ class UplinkFindings:
             ask.confirm(UplinksRequest(self._model, goals, phrase("whether-uplinks-meet-budgets")), exceeded)
 
     def losses(self) -> Iterator[Draft]:
-        """Yield one finding for each set of hubs that share edges and that a scenario separates."""
+        """Yield one finding for each set of hubs that share edges and that a scenario separates.
+
+        If links join the hubs, yield one finding for each route or broker at which the messages go astray.
+        """
         hubs: DisjointSets[int] = DisjointSets()
         blamed = []
+        misrouted: dict[tuple[Subject, bool], list[tuple[int, Example]]] = defaultdict(list)
         for topic, examples in self._results.lost.items():
             for example in examples:
+                if self._network.are_joined(example.path.first, example.path.last, example.scenario.failed):
+                    misrouted[self._cause(example), example.needs_tie].append((topic, example))
+                    continue
                 if not self._topology.topics and not any(example.scenario.failed):
                     continue  # The two hubs need a path too, so MOM301 reports the same mistake.
                 unsafe, safe = self._blamed(example)
@@ -74,42 +78,104 @@ class UplinkFindings:
         for hub, topic, example in blamed:
             groups[hubs.root(hub)].append((topic, example))
         for group in groups.values():
-            simplest = min(
-                (example for _, example in group), key=lambda example: sum(map(len, example.scenario.failed))
-            )
-            yield self._loss(simplest, {topic for topic, _ in group})
+            yield self._separation(_simplest(group), {topic for topic, _ in group})
+        for group in misrouted.values():
+            yield self._misrouting(_simplest(group), {topic for topic, _ in group})
 
     def _blamed(self, example: Example) -> tuple[Attachment, Attachment]:
-        """Return an uplink of a lost message, and the one of the same edge that delivers it."""
-        first, last, _ = example.path
-        paths = self._network.paths(first.broker, last.broker, example.scenario.failed)
-        arriving = [path for path in paths if path.arrives]
-        for path in arriving:
-            if path.first.hub == first.hub:
-                return last, path.last
-        nearest = min(arriving, key=lambda path: path.last.hub != last.hub)
-        return first, nearest.first
+        """Return an uplink of a lost message, and the one of the same edge whose hub has a path."""
+        first, last, failed = example.path.first, example.path.last, example.scenario.failed
+        ends = self._network.ends(first.broker, last.broker, failed)
+        joined = [(start, end) for start, end in ends if self._network.are_joined(start, end, failed)]
+        for start, end in joined:
+            if start.hub == first.hub:
+                return last, end
+        start, _ = min(joined, key=lambda pair: pair[1].hub != last.hub)
+        return first, start
 
-    def _loss(self, example: Example, topics: Iterable[int]) -> Draft:
+    def _separation(self, example: Example, topics: Iterable[int]) -> Draft:
         name, path = self._context.name, example.path
         unsafe, safe = self._blamed(example)
-        source, dest, uses = name(path.first.broker), name(path.last.broker), self._network.describe(path)
-        message = phrase("uplink-loses-message", source=source, dest=dest, uses=uses)
-        if any(example.scenario.failed):
-            when = self._when(example.scenario)
-            message = phrase("uplink-loses-message-after-failure", when=when, source=source, dest=dest, uses=uses)
-        witness = self._witness(example)
         link = "another path" if safe.hub in self._model.hops[unsafe.hub] else "a link"
+        return replace(
+            self._loss(example, unsafe, topics),
+            label=f"this uplink works, but no path leads from `{name(path.first.hub)}` to `{name(path.last.hub)}`",
+            help=f"{_KEEPS}: add {link} between `{name(unsafe.hub)}` and `{name(safe.hub)}`",
+        )
+
+    def _misrouting(self, example: Example, topics: Iterable[int]) -> Draft:
+        """Build the finding for a message that the routes between two connected hubs lose."""
+        context, path = self._context, example.path
+        hub, stop, dest = context.names((path.last.hub, path.brokers[-1], path.last.broker))
+        rows, cause = self._rows(example), self._cause(example)
+        own_rows = self._model.edge_rows.get(path.last.broker, {})
+        if cause == subjects.FIXED_ROUTES:
+            advice = "the routes do not avoid this failure: run `momlint plan` to generate recovery tables"
+        elif any(row in own_rows.get(broker, ()) for broker, row in rows.items()):
+            advice = f"a route that names `{dest}` applies whichever uplink `{dest}` keeps: name its hubs instead"
+        elif cause[0] == "row":
+            advice = f"the message follows the routes for `{hub}`: correct them"
+        else:
+            advice = f"the message follows the routes for `{hub}`: give `{stop}` a route for `{hub}`"
+        draft = self._loss(example, path.choices[-1], topics)
+        routes = [RelatedDraft(context.row_place(row), "the message follows this route") for row in rows.values()]
+        return replace(
+            draft,
+            label=f"this uplink works, but the message {'loops' if path.loops else f'stops at `{stop}`'}",
+            help=advice,
+            data={**draft.data, "stop": stop},
+            related=[*routes, *draft.related],
+            about=[frozenset([cause, *map(subjects.row, rows.values())])],
+        )
+
+    def _rows(self, example: Example) -> dict[int, int]:
+        """Return the configured route that a lost message follows at each hub that has one."""
+        path, (failed, colour) = example.path, example.scenario
+        towards, rows = self._network.towards(self._network.target(path.last)), {}
+        for broker in (path.first.hub, *(arc.head for arc in path.astray)):
+            if self._model.has_recovery:
+                assert colour is not None
+                _, row = entry(self._model.overlay, colour, towards.column, broker)
+            else:
+                row = towards.static_row(broker, failed)
+            if row != NO_ROW:
+                rows[broker] = row
+        return rows
+
+    def _cause(self, example: Example) -> Subject:
+        """Identify what loses a message between two connected hubs: a route, a missing one, or all kept routes."""
+        path, rows = example.path, self._rows(example)
+        stop = path.brokers[-1]
+        if self._context.keeps and any(example.scenario.failed) and not path.loops:
+            return subjects.FIXED_ROUTES
+        if not rows or not (path.loops or stop in rows or self._model.computes_routes):
+            return subjects.entry(path.last.hub, stop)
+        return subjects.row(min(rows.values()) if path.loops else [*rows.values()][-1])
+
+    def _loss(self, example: Example, unsafe: Attachment, topics: Iterable[int]) -> Draft:
+        name, path = self._context.name, example.path
+        fields = {
+            "source": name(path.first.broker),
+            "dest": name(path.last.broker),
+            "uses": self._network.describe(path),
+        }
+        if example.needs_tie:
+            message = phrase("uplink-tie-loses-message", when=self._when(example.scenario), **fields)
+        elif any(example.scenario.failed):
+            message = phrase("uplink-loses-message-after-failure", when=self._when(example.scenario), **fields)
+        else:
+            message = phrase("uplink-loses-message", **fields)
+        witness = self._witness(example)
         return Draft(
             "MOM308",
             self._place(unsafe),
             message,
-            label=f"this uplink works, but no path leads from `{name(path.first.hub)}` to `{name(path.last.hub)}`",
-            help=f"{_KEEPS}: add {link} between `{name(unsafe.hub)}` and `{name(safe.hub)}`",
+            help="",
             data={"broker": name(unsafe.broker), "hub": name(unsafe.hub)},
             witness=witness,
             affected=Affected(self._names(topics)) if self._topology.topics else None,
             related=self._context.colour_defined(witness),
+            warned=example.needs_tie,
         )
 
     def overruns(self) -> Iterator[Draft]:
@@ -167,3 +233,8 @@ class UplinkFindings:
             return Witness(context.colour_name(colour), walk[0], dest, walk)
         links = [self._topology.links[link].id for link in sorted(failed.links)]
         return Witness(None, walk[0], dest, walk, cut=(*links, *context.names(sorted(failed.brokers))))
+
+
+def _simplest(group: Iterable[tuple[int, Example]]) -> Example:
+    """Return the example of some topics with the fewest failures."""
+    return min((example for _, example in group), key=lambda example: sum(map(len, example.scenario.failed)))

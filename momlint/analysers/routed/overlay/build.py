@@ -7,7 +7,7 @@ is its next hop.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
@@ -22,9 +22,11 @@ from momlint.analysers.routed.overlay.healing import healed_deltas
 from momlint.analysers.routed.overlay.keys import Keys, marked
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
-from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct
+from momlint.analysers.routed.overlay.ragged import ValueIndex, among, distinct
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.sizes import limit_all_pairs, limit_entries, limit_scenarios
+from momlint.model.topology.static_rows import hidden_rows
+from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
@@ -62,6 +64,7 @@ def build(
     ``base_row`` indexes ``topology.table_rows``. After a failure, next hops either stay unchanged or are recomputed as
     deltas (see `Topology.heals`). Static routes on top of shortest paths stay active, unless they are set to be
     withdrawn while their hop is down. With ``protocol: tables``, recomputed paths replace the configured routes.
+    With ``uplinks: one``, `hubs` then replaces the entries of and for the edges.
 
     The first of two conflicting routes wins. A route whose destination is its own broker is ignored, and so is a link
     from a broker to itself. The required pairs are the distinct publisher and subscriber brokers of each topic, or all
@@ -128,8 +131,18 @@ def build(
         transit=transit,
         heals=topology.heals,
     )
+    over_hubs = hub_routed(topology)
     if is_computed and n:
+        if over_hubs and routed is not None:
+            hubs = arcs.tail[np.isin(arcs.head, list(over_hubs)) & ~is_transit[arcs.head] & is_transit[arcs.tail]]
+            routed = over_hubs.union(routed, hubs.tolist())
         overlay = _with_computed_routes(topology, overlay, routed)
+    if over_hubs:
+        from momlint.analysers.routed.overlay.hubs import with_routes_over_hubs
+
+        if entries is not None:
+            overlay = replace(overlay, base_row=base_row.copy())  # `entries` keeps the routes as they are written.
+        overlay = with_routes_over_hubs(topology, overlay, over_hubs)
     return overlay, entries
 
 
@@ -233,17 +246,40 @@ def _with_static_routes(topology: Topology, overlay: Overlay, static: StaticEntr
     """Replace computed next hops by static routes, unless these are withdrawn. This changes the base in place."""
     overlay.base_row[static.dest, static.loc] = static.row
     wins = overlay.base_row[static.dest, static.loc] == static.row
-    dest, loc, via, _ = static = StaticEntries._make(values[wins] for values in static)
+    static = StaticEntries._make(values[wins] for values in static)
     withdrawn = _withdrawn(overlay, static) if topology.withdraws_rows else overlay.delta_key[:0]
-    computed = entries_of(overlay, *overlay.keys.split(withdrawn))
-    if overlay.transit is not None:
-        via = np.where(overlay.transit[via] | (via == dest) | (via == loc), via, np.int32(NO_HOP))
-    overlay.base[dest, loc] = via
+    instead = entries_of(overlay, *overlay.keys.split(withdrawn))
+    instead_row = np.full(withdrawn.size, NO_ROW, np.int32)
+    withdrawn_cell = overlay.keys.cell_of(withdrawn)
+    for wider in _hidden_entries(topology):
+        cells = overlay.keys.cell(wider.dest, wider.loc)
+        applies = (instead_row == NO_ROW) & among(withdrawn_cell, cells) & ~among(withdrawn, _withdrawn(overlay, wider))
+        position = np.searchsorted(cells, withdrawn_cell[applies])
+        instead[applies], instead_row[applies] = _accepted_hops(overlay, wider)[position], wider.row[position]
+    overlay.base[static.dest, static.loc] = _accepted_hops(overlay, static)
     kept = overlay.base_row[overlay.keys.split(overlay.delta_key)[1:]] == NO_ROW
     key = np.concatenate((overlay.delta_key[kept], withdrawn))
-    hop = np.concatenate((overlay.delta_next[kept], computed))
+    hop = np.concatenate((overlay.delta_next[kept], instead))
+    row = np.concatenate((overlay.delta_row[kept], instead_row))
     order = np.argsort(key, kind="stable")
-    return replace(overlay, delta_key=key[order], delta_next=hop[order], delta_row=np.full(key.size, NO_ROW, np.int32))
+    return replace(overlay, delta_key=key[order], delta_next=hop[order], delta_row=row[order])
+
+
+def _accepted_hops(overlay: Overlay, static: StaticEntries) -> NDArray[np.int32]:
+    """Return the next hops of some entries, with `NO_HOP` for those that would forward through a non-transit broker."""
+    dest, loc, via, _ = static
+    if overlay.transit is None:
+        return via
+    return np.where(overlay.transit[via] | (via == dest) | (via == loc), via, np.int32(NO_HOP))
+
+
+def _hidden_entries(topology: Topology) -> Iterator[StaticEntries]:
+    """Yield the entries of the first wider row of each cell, then those of the second, and so on. Cells ascend."""
+    hidden = sorted(hidden_rows(topology).items())
+    for depth in range(max((len(rows) for _, rows in hidden), default=0)):
+        dest, loc, row = np.array([(*cell, rows[depth]) for cell, rows in hidden if depth < len(rows)], np.int64).T
+        via = np.array([topology.table_rows[index].via for index in row.tolist()], np.int32)
+        yield StaticEntries(dest, loc, via, row.astype(np.int32))
 
 
 def _withdrawn(overlay: Overlay, static: StaticEntries) -> NDArray[np.int64]:

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
+from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
@@ -39,7 +40,7 @@ def implied_failures(
     pairs and broken static routes. Without `every`, tolerated failures are listed only if more can go wrong:
 
     * A topic has a budget, static routes override computed next hops, or clients fail over.
-    * Static routes are withdrawn while the other next hops stay fixed.
+    * Static routes are withdrawn, or edges change their hubs, while the other next hops stay fixed.
     * Next hops stay fixed, a topic has a latency budget, and traffic can move to a slower parallel link.
     """
     if topology.recovery_rows is not None or topology.recovery_file is not None:
@@ -55,14 +56,14 @@ def implied_failures(
         return ImpliedFailures(intact)
     has_failover = bool(topology.takeover)
     has_latency_budget = any(topic.max_latency_ms is not None for topic in topology.topics)
-    has_static_routes = topology.protocol == "shortest-path" and bool(topology.table_rows)
+    has_static_routes = topology.protocol == "shortest-path" and bool(topology.table_rows or hub_routed(topology))
     links, brokers = list(range(len(topology.links))), len(topology.brokers)
     slower: frozenset[int] = frozenset()
     if topology.heals:
         has_hop_budget = any(topic.max_hops is not None for topic in topology.topics)
         needs_all = walks or has_failover or has_latency_budget or has_static_routes or has_hop_budget
     else:
-        needs_all = has_static_routes and topology.withdraws_rows
+        needs_all = changes_kept_routes(topology)
         slower = _with_different_parallel_latency(topology) if has_latency_budget else frozenset()
     needs_all = needs_all or every
     if not (needs_all or has_failover or slower):
@@ -85,6 +86,12 @@ def implied_failures(
     return ImpliedFailures((*intact, *failures))
 
 
+def changes_kept_routes(topology: Topology) -> bool:
+    """Return whether a failure can change a next hop although the brokers keep their routes."""
+    withdraws = topology.protocol == "shortest-path" and topology.withdraws_rows and bool(topology.table_rows)
+    return withdraws or bool(hub_routed(topology))
+
+
 def always_computes_paths(topology: Topology) -> bool:
     """Return whether each broker takes a shortest working path, unless it has a static route."""
     has_recovery = topology.recovery_rows is not None or topology.recovery_file is not None
@@ -93,7 +100,7 @@ def always_computes_paths(topology: Topology) -> bool:
 
 def always_takes_shortest_paths(topology: Topology) -> bool:
     """Return whether messages follow the shortest working paths, so that they arrive whenever a path exists."""
-    return always_computes_paths(topology) and not topology.table_rows
+    return always_computes_paths(topology) and not topology.table_rows and not hub_routed(topology)
 
 
 def selects_failures(topology: Topology) -> bool:

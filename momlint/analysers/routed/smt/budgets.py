@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Container, Iterator, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,6 +17,7 @@ from momlint.analysers.routed.budgets.trees import PathTree
 from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.distances import too_far
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of, any_of
+from momlint.analysers.routed.smt.uplink_choice import UplinkChoice
 from momlint.analysers.solving.choose import open_session
 from momlint.analysers.solving.session import Some
 from momlint.base.decimals import written
@@ -32,7 +33,10 @@ _PER_SCRIPT = 32
 
 
 class ScriptArc(NamedTuple):
-    """One arc or a chain of them, with the terms that it is `down` and that the brokers' computation knows so."""
+    """One arc or a chain of them, with the terms that it is `down` and that the brokers' computation knows so.
+
+    An uplink that its edge does not use is down, but has not `failed`.
+    """
 
     tail: int
     head: int
@@ -41,6 +45,7 @@ class ScriptArc(NamedTuple):
     hops: int
     down: str
     known_down: str
+    failed: str
 
 
 class NextHop(NamedTuple):
@@ -72,13 +77,23 @@ class Overrun(NamedTuple):
 
 
 class RouteScript:
-    """The data from which ``budgets.smt2.j2`` derives the paths to `dest`. It omits the brokers that make no choice."""
+    """The data from which ``budgets.smt2.j2`` derives the paths to `dest`. It omits the brokers that make no choice.
+
+    With `any_uplink`, the solver chooses the uplinks of `BudgetModel.follows_hubs`. Otherwise an edge uses the hub of
+    its cheapest working uplink.
+    """
 
     #: Whether the script measures the latency and the hops of a path.
     has_time = has_hops = False
 
     def __init__(
-        self, model: BudgetModel, dest: int, publishers: Sequence[Server], subscribers: Sequence[Server]
+        self,
+        model: BudgetModel,
+        dest: int,
+        publishers: Sequence[Server],
+        subscribers: Sequence[Server],
+        *,
+        any_uplink: bool,
     ) -> None:
         self._model = model
         self.dest = dest
@@ -97,6 +112,12 @@ class RouteScript:
             brokers = {broker for server in servers for broker in (server.broker, *server.after)}
             brokers.update(end for arc in used for end in (arc.tail, arc.head))
             self.scenarios = ScenarioChoice(model, {arc.link for arc in used}, brokers)
+        self.uplinks = UplinkChoice(model, self.scenarios, any_uplink=any_uplink)
+        if dest in model.hub_routed:
+            self.uplinks.add(dest, "subscribers")
+            for source in sources:
+                if source != dest:
+                    self.uplinks.add(source, "publishers")
         self.arcs = [self._script_arc(chain) for chain in chains]
         self.brokers = sorted({dest, *sources, *(end for arc in self.arcs for end in (arc.tail, arc.head))})
         #: The numbers of the arcs that leave each broker.
@@ -105,7 +126,9 @@ class RouteScript:
             self.leaving[arc.tail].append(number)
 
     def _script_arc(self, chain: Sequence[Arc]) -> ScriptArc:
-        down = self.scenarios.any_down([arc.link for arc in chain], [chain[0].tail, *(arc.head for arc in chain)])
+        failed = self.scenarios.any_down([arc.link for arc in chain], [chain[0].tail, *(arc.head for arc in chain)])
+        unused = self.uplinks.unused(chain[0])
+        down = failed if unused == "false" else any_of([failed, unused])
         return ScriptArc(
             tail=chain[0].tail,
             head=chain[-1].head,
@@ -113,7 +136,8 @@ class RouteScript:
             delay=sum(arc.delay for arc in chain),
             hops=len(chain),
             down=down,
-            known_down=down if self._model.topology.heals else "false",
+            known_down=down if self._model.topology.heals else unused,
+            failed=failed,
         )
 
     @property
@@ -141,48 +165,95 @@ class RouteScript:
             for head, arcs in parallel.items():
                 guarded = []
                 for number, arc in arcs.items():
-                    cheaper = [self.scenarios.arc_down(other) for other in arcs.values() if other.cost < arc.cost]
+                    cheaper = [self.arcs[other].down for other in arcs if arcs[other].cost < arc.cost]
                     guarded.append((number, all_of(cheaper)))
                 yield NextHop(routes.get(head, "false"), computed, guarded)
 
     @cached_property
     def configured(self) -> dict[int, dict[int, str]]:
         """Return the configured next hops of each broker, with the term that each applies."""
-        if self._model.has_recovery:
-            return self._recovery_routes()
-        return {broker: self._static_route(broker) for broker in self.leaving}
+        model, dest = self._model, self.dest
+        if dest in model.hub_routed and model.is_edge[dest]:
+            routes = self._routes_to_edge()
+        else:
+            routes = self._routes_for(dest)
+        for broker in self.leaving:
+            if model.follows_hubs(broker, dest) and model.is_edge[broker]:
+                routes[broker] = self._routes_of_edge(broker)
+        return routes
 
     def computed(self, broker: int) -> str:
         """Return the term that a broker uses a computed next hop, provided that brokers compute any."""
+        if self.dest in self._model.hub_routed and self._model.is_edge[broker]:
+            return "false"
         return "failure" if self._model.replaces_tables else f"(not {any_of(self.configured[broker].values())})"
 
-    def _static_route(self, broker: int) -> dict[int, str]:
-        """Return the next hop of a broker's static route, if it has one, with the term that it applies."""
+    def _routes_for(self, dest: int) -> dict[int, dict[int, str]]:
+        """Return the next hops that the tables of each broker give for a destination."""
+        if self._model.has_recovery:
+            return self._recovery_routes(dest)
+        return {broker: self._static_routes(broker, self._model.static_hops(broker, dest)) for broker in self.leaving}
+
+    def _routes_of_edge(self, edge: int) -> dict[int, str]:
+        """Return the next hops of an edge: the destination while a link between two edges works, or else its hub."""
         model = self._model
-        via = model.static_routes.get(self.dest, {}).get(broker)
-        if via is None:
+        direct = model.hops[edge].get(self.dest, []) if model.is_edge[self.dest] else []
+        is_apart = all_of([self.scenarios.arc_down(arc) for arc in direct])
+        routes = {hub: all_of([is_apart, used]) for hub, used in self.uplinks.hubs(edge, "publishers").items()}
+        return routes | {self.dest: f"(not {is_apart})"} if direct else routes
+
+    def _routes_to_edge(self) -> dict[int, dict[int, str]]:
+        """Return the next hops for an edge: those of the static routes that name it, or else those for its hub."""
+        model, edge = self._model, self.dest
+        if model.has_recovery and len(model.uplinks(edge, "subscribers")) == 1:
+            return self._recovery_routes(edge)
+        hubs = self.uplinks.hubs(edge, "subscribers")
+        routes_for = {hub: self._routes_for(hub) for hub in hubs}
+        routes = {}
+        for broker in self.leaving:
+            own = self._static_routes(broker, model.edge_hops(broker, edge))
+            conditions = {via: [applies] for via, applies in own.items()}
+            for hub, is_used in hubs.items():
+                onward = {edge: "true"} if broker == hub else routes_for[hub][broker]
+                for via, applies in onward.items():
+                    conditions.setdefault(via, []).append(all_of([f"(not {any_of(own.values())})", is_used, applies]))
+            routes[broker] = {via: any_of(terms) for via, terms in conditions.items()}
+        return routes
+
+    def _static_routes(self, broker: int, next_hops: Sequence[int]) -> dict[int, str]:
+        """Return the term that each of some static routes applies. A broker takes the first that is in force."""
+        model = self._model
+        if not next_hops:
             return {}
         if model.replaces_tables:
-            return {via: "(not failure)"}
+            return {next_hops[0]: "(not failure)"}
         if not model.withdraws_routes:
-            return {via: "true"}
-        links_down = [self.scenarios.any_down([arc.link]) for arc in model.hops[broker].get(via, ())]
-        is_down = any_of([self.scenarios.any_down(brokers=[via]), all_of(links_down) if links_down else "false"])
-        return {via: f"(not {is_down})"}
+            return {next_hops[0]: "true"}
+        routes: dict[int, str] = {}
+        narrower_withdrawn: list[str] = []
+        for via in dict.fromkeys(next_hops):
+            links_down = []
+            for arc in model.hops[broker].get(via, ()):
+                failed, unused = self.scenarios.any_down([arc.link]), self.uplinks.unused(arc)
+                links_down.append(failed if unused == "false" else any_of([failed, unused]))
+            is_down = any_of([self.scenarios.any_down(brokers=[via]), all_of(links_down) if links_down else "false"])
+            routes[via] = all_of([*narrower_withdrawn, f"(not {is_down})"])
+            narrower_withdrawn.append(is_down)
+        return routes
 
-    def _recovery_routes(self) -> dict[int, dict[int, str]]:
+    def _recovery_routes(self, towards: int) -> dict[int, dict[int, str]]:
         """Return the next hops of each broker in the recovery tables, with the term that each applies."""
         overlay = self._model.overlay
         colour, dest, location = overlay.keys.split(overlay.delta_key)
         changed: dict[int, dict[int, list[str]]] = {broker: {} for broker in range(overlay.n)}
-        for delta in np.flatnonzero(dest == self.dest).tolist():
+        for delta in np.flatnonzero(dest == towards).tolist():
             colours = changed[int(location[delta])].setdefault(int(overlay.delta_next[delta]), [])
             colours.append(f"colour_{colour[delta]}")
         routes = {}
         for broker in self.leaving:
             terms = changed[broker]
             is_changed = any_of([symbol for colours in terms.values() for symbol in colours])
-            terms.setdefault(int(overlay.base[self.dest, broker]), []).append(f"(not {is_changed})")
+            terms.setdefault(int(overlay.base[towards, broker]), []).append(f"(not {is_changed})")
             routes[broker] = {via: any_of(conditions) for via, conditions in terms.items()}
         return routes
 
@@ -190,13 +261,25 @@ class RouteScript:
 class BudgetScript(RouteScript):
     """The data of ``budgets.smt2.j2`` for the budgets of one destination."""
 
-    def __init__(self, model: BudgetModel, dest: int, served: Sequence[tuple[Budget, Server]]) -> None:
+    def __init__(
+        self,
+        model: BudgetModel,
+        dest: int,
+        served: Sequence[tuple[Budget, Server]],
+        *,
+        any_uplink: bool = False,
+        sources: Container[int] | None = None,
+    ) -> None:
+        """Take the budgets of some subscribers. `sources` limits the brokers that serve their publishers."""
         subscribers: dict[Budget, list[Server]] = {}
         for budget, server in served:
             subscribers.setdefault(budget, []).append(server)
-        publishers = {budget: model.servers(budget, "publishers") for budget in subscribers}
+        publishers = {}
+        for budget in subscribers:
+            servers = model.servers(budget, "publishers")
+            publishers[budget] = [server for server in servers if sources is None or server.broker in sources]
         all_publishers = [server for servers in publishers.values() for server in servers]
-        super().__init__(model, dest, all_publishers, [server for _, server in served])
+        super().__init__(model, dest, all_publishers, [server for _, server in served], any_uplink=any_uplink)
         self.unit = written(model.unit)
         self.has_time = any(budget.measure == "latency" for budget in subscribers)
         # The hop counts also keep configured routes from closing a cycle.

@@ -8,7 +8,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -101,12 +101,19 @@ def _untolerated_colours(topology: Topology) -> list[str]:
 class LossScript(RouteScript):
     """The data of ``losses.smt2.j2``. `senders` maps each subscriber that `dest` may serve to its publishers' homes."""
 
-    def __init__(self, model: BudgetModel, dest: int, senders: Mapping[Server, Set[int]]) -> None:
-        publishers = {server: model.servers_of(sorted(homes), "publishers") for server, homes in senders.items()}
-        super().__init__(model, dest, [server for servers in publishers.values() for server in servers], list(senders))
+    def __init__(
+        self, model: BudgetModel, dest: int, senders: Mapping[Server, Set[int]], sources: Container[int] | None = None
+    ) -> None:
+        """Take the routes to some subscribers. `sources` limits the brokers that serve their publishers."""
+        publishers = {}
+        for subscriber, homes in senders.items():
+            servers = model.servers_of(sorted(homes), "publishers")
+            publishers[subscriber] = [server for server in servers if sources is None or server.broker in sources]
+        all_publishers = [server for servers in publishers.values() for server in servers]
+        super().__init__(model, dest, all_publishers, list(senders), any_uplink=True)
         self.subject = f"a lost message for broker index {dest}"
         #: Whether a failure may exempt a route that has no path. `SeparationScript` decides all such routes.
-        self.may_exempt = model.topology.colours_declared or bool(model.topology.unprotected)
+        self.may_exempt = model.topology.colours_declared or bool(model.topology.unprotected) or sources is not None
         serves = self.scenarios.serves
         losses = []
         for subscriber, servers in publishers.items():

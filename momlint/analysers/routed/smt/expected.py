@@ -13,6 +13,7 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.smt.cutsets import singles
 from momlint.analysers.routed.smt.encode import template_of
 from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -146,7 +147,7 @@ def configured_destinations(topology: Topology) -> int:
     homes = {home for topic in topology.topics for home in topic.subscribers} or set(range(len(topology.brokers)))
     dests = homes.union(*(targets_of(topology.takeover, home, "subscribers") for home in homes))
     if topology.protocol == "shortest-path" and topology.heals and topology.recovery_rows is None:
-        dests &= {dest for row in topology.table_rows for dest in row.destinations}
+        dests &= hub_routed(topology).union(dest for row in topology.table_rows for dest in row.destinations)
     return len(dests)
 
 
@@ -164,7 +165,11 @@ def expected_uplink_seconds(topology: Topology) -> float:
     """Estimate the CPU seconds of one script of `SmtEngine.unsafe_uplinks`. Only the hubs make its search hard."""
     size = len(topology.brokers) + len(topology.links) + len(topology.colours)
     hubs = sum(broker.transit for broker in topology.brokers)
-    return _PER_SEPARATION * size * max(1, hubs * _failure_factor(topology) / _EASY_HUBS)
+    seconds = _PER_SEPARATION * size * max(1, hubs * _failure_factor(topology) / _EASY_HUBS)
+    if hub_routed(topology):
+        subscribers = max((len(topic.subscribers) for topic in topology.topics), default=len(topology.brokers))
+        seconds += expected_delivery_seconds(topology, min(subscribers, configured_destinations(topology)))
+    return seconds
 
 
 def _failure_factor(topology: Topology) -> int:

@@ -1,7 +1,8 @@
 """Let an SMT solver search for an uplink that loses a topic's messages or exceeds its budget.
 
 The solver chooses the failure, the route and both uplinks, and derives the paths. The scripts read only the model's
-arcs, and share no code with `momlint.analysers.routed.uplinks`.
+arcs, and share no code with `momlint.analysers.routed.uplinks`. One script covers all destinations whose messages take
+shortest paths. Each other destination gets a script that derives its next hops, as those of the budgets do.
 """
 
 from __future__ import annotations
@@ -9,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
+from momlint.analysers.routed.budgets.model import Budget, BudgetModel, Server, UplinkGoal
+from momlint.analysers.routed.smt.budgets import BudgetScript
+from momlint.analysers.routed.smt.delivery import LossScript
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice, all_of
 from momlint.analysers.solving.choose import open_session
 from momlint.base.rendering import template
@@ -31,7 +34,7 @@ class ScriptEnd(NamedTuple):
 
 
 class UplinkQuery(NamedTuple):
-    """The homes of a topic's clients, and one of its budgets without the topic's index. None asks for a loss."""
+    """The homes of a topic's clients, and a budget under the first topic with those homes. None asks for a loss."""
 
     publishers: tuple[int, ...]
     subscribers: tuple[int, ...]
@@ -52,7 +55,7 @@ class UplinkScript:
         }
         self.direct = [arc for arc in model.arcs if not is_hub[arc.tail] and not is_hub[arc.head]]
         self.starts = list(self._ends(query.publishers, "publishers"))
-        self.ends = list(self._ends(query.subscribers, "subscribers"))
+        self.ends = [end for end in self._ends(query.subscribers, "subscribers") if end.broker not in model.hub_routed]
 
     def _ends(self, homes: Sequence[int], role: Role) -> Iterator[ScriptEnd]:
         model = self._model
@@ -81,13 +84,35 @@ def queries_of(model: BudgetModel, goals: Sequence[UplinkGoal]) -> dict[UplinkQu
     """Return the distinct queries, each with the goals that it decides."""
     topics = required_topics(model.topology)
     queries: dict[UplinkQuery, list[UplinkGoal]] = {}
+    first_topics: dict[tuple[Sequence[int], Sequence[int]], int] = {}
     for goal in goals:
         topic = topics[goal.topic]
-        budget = None if goal.budget is None else goal.budget._replace(topic=0)
+        first = first_topics.setdefault((topic.publishers, topic.subscribers), goal.topic)
+        budget = None if goal.budget is None else goal.budget._replace(topic=first)
         queries.setdefault(UplinkQuery(topic.publishers, topic.subscribers, budget), []).append(goal)
     return queries
 
 
 def is_refuted(model: BudgetModel, query: UplinkQuery, solver: str, limits: SolverLimits) -> bool:
     """Return whether the solver finds a counterexample. May raise `GaveUp`."""
-    return open_session(solver, UplinkScript(model, query).text(), limits).find() is not None
+    return any(open_session(solver, script, limits).find() is not None for script in _scripts(model, query))
+
+
+def _scripts(model: BudgetModel, query: UplinkQuery) -> Iterator[str]:
+    subscribers_at: dict[int, list[Server]] = {}
+    for server in model.servers_of(query.subscribers, "subscribers"):
+        subscribers_at.setdefault(server.broker, []).append(server)
+    if not subscribers_at.keys() <= model.hub_routed:
+        yield UplinkScript(model, query).text()
+    publishers = {server.broker for server in model.servers_of(query.publishers, "publishers")}
+    for dest in sorted(model.hub_routed.intersection(subscribers_at)):
+        sources = {source for source in publishers if model.has_uplink_choice(source, dest)}
+        if not sources:
+            continue
+        if query.budget is None:
+            yield LossScript(
+                model, dest, dict.fromkeys(subscribers_at[dest], frozenset(query.publishers)), sources
+            ).text()
+        else:
+            served = [(query.budget, server) for server in subscribers_at[dest]]
+            yield BudgetScript(model, dest, served, any_uplink=True, sources=sources).text()

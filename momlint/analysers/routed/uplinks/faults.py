@@ -1,7 +1,7 @@
 """Find, in one colour after another, the routes that some working uplink loses or delays beyond a budget.
 
-A route keeps its result from normal operation unless the colour stops one of its links or moves one of its ends.
-A *colour* is a failure scenario.
+A route keeps its result from normal operation unless the colour stops one of its links, moves one of its ends, or
+has tables of its own. A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Failed
 from momlint.analysers.routed.uplinks.routes import UplinkRoute, UplinkRoutes
 from momlint.base.decimals import decimal_of
 
@@ -20,6 +19,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.uplinks.network import Scenario
     from momlint.model.topology.resolved import Topic, Topology
 
 
@@ -37,9 +37,9 @@ class UplinkFaults:
         self._over_link: dict[int, set[int]] = defaultdict(set)
         self._over_broker: dict[int, set[int]] = defaultdict(set)
         for position, (source, dest) in enumerate(zip(self._sources.tolist(), self._dests.tolist(), strict=True)):
-            if self._fault(position, source, dest, NOTHING_FAILED) is not None:
+            if self._fault(position, source, dest, self.routes.normal) is not None:
                 self._faulty_normally.add(position)
-            for link in self.routes.links_of(source, dest):
+            for link in self.routes.links_of(source, dest, self.routes.normal):
                 self._over_link[link].add(position)
                 self._over_broker[topology.links[link].tail].add(position)
                 self._over_broker[topology.links[link].head].add(position)
@@ -47,26 +47,27 @@ class UplinkFaults:
     def in_colour(
         self, colour: int, sources: NDArray[np.int32], dests: NDArray[np.int32], arrives: NDArray[np.bool_]
     ) -> dict[int, UplinkRoute]:
-        """Return the worst choice of each faulty route that `arrives` over its best uplinks, by its position.
+        """Return the worst choice of each faulty route that `arrives` in the overlay, by its position.
 
         `sources` and `dests` hold the brokers that serve the ends in the colour.
         """
-        failed = self.routes.failed(colour)
+        scenario = self.routes.scenario(colour)
+        failed = scenario.failed
         has_moved = (sources != self._sources) | (dests != self._dests)
-        suspects = self._faulty_normally.union(np.flatnonzero(has_moved).tolist())
+        suspects = self._faulty_normally.union(np.flatnonzero(has_moved | self.routes.changes_every_route).tolist())
         suspects.update(*(self._over_link[link] for link in failed.links))
         suspects.update(*(self._over_broker[broker] for broker in failed.brokers))
         faults = {}
         for position in suspects:
             if arrives[position] and (
-                fault := self._fault(position, int(sources[position]), int(dests[position]), failed)
+                fault := self._fault(position, int(sources[position]), int(dests[position]), scenario)
             ):
                 faults[position] = fault
         return faults
 
-    def _fault(self, position: int, source: int, dest: int, failed: Failed) -> UplinkRoute | None:
+    def _fault(self, position: int, source: int, dest: int, scenario: Scenario) -> UplinkRoute | None:
         """Return a lost path, or else one over a budget. The latter has the highest measurements of all paths."""
-        routes = self.routes.between(source, dest, failed)
+        routes = self.routes.between(source, dest, scenario)
         for route in routes:
             if not route.path.arrives:
                 return route
@@ -74,7 +75,7 @@ class UplinkFaults:
             return None
         slowest, longest = max(routes, key=lambda route: route.latency_ms), max(routes, key=lambda route: route.hops)
         for topic in self._budgeted[position]:
-            budget = topic.latency_budget(has_failure=any(failed))
+            budget = topic.latency_budget(has_failure=any(scenario.failed))
             if budget is not None and slowest.latency_ms > decimal_of(budget):
                 return slowest._replace(hops=longest.hops)
             if topic.max_hops is not None and longest.hops > topic.max_hops:

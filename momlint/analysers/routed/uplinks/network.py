@@ -1,8 +1,9 @@
 """Follow a message over chosen uplinks.
 
 An *edge* is a broker without transit, and the other brokers form the *core*. Suppose that the edge ``mill`` has uplinks
-to the hubs ``east`` and ``west``. A message from ``office`` then has two paths: the shortest one to ``east`` followed
-by that uplink, and the same for ``west``. The part in the core is a *crossing*, which all edges of a hub share.
+to the hubs ``east`` and ``west``. A message from ``office`` then has two paths: the one to ``east`` followed by that
+uplink, and the same for ``west``. The part in the core is a *crossing*. It follows the routes for the hub, so all
+edges of a hub share it, except those with routes of their own.
 
 A link between two edges is no uplink. It is always open, and carries their messages while it works.
 """
@@ -10,13 +11,32 @@ A link between two edges is no uplink. It is always open, and carries their mess
 from __future__ import annotations
 
 from collections.abc import Iterable
-from itertools import chain, product
+from functools import cache
+from itertools import pairwise, product
 from typing import NamedTuple
+
+import numpy as np
 
 from momlint.analysers.routed.budgets.longest import Choices, Towards
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, BudgetModel, Failed, Measure
+from momlint.analysers.routed.overlay import columns
+from momlint.analysers.routed.overlay.following import End
 from momlint.base.phrasing import joined, phrase
 from momlint.model.topology.takeover import Role
+
+
+class Scenario(NamedTuple):
+    """A failure, and the index of its colour. Recovery tables need that colour."""
+
+    failed: Failed
+    colour: int | None = None
+
+
+class Target(NamedTuple):
+    """The end of a crossing. `edge` is the client of the `hub` that the messages are for, if it has its own routes."""
+
+    hub: int
+    edge: int | None = None
 
 
 class Attachment(NamedTuple):
@@ -34,11 +54,12 @@ class Attachment(NamedTuple):
 
 
 class UplinkPath(NamedTuple):
-    """The path of a message between two attachments. `crossing` is None if no path joins their hubs."""
+    """The path of a message between two attachments. If it is lost, `crossing` is None and it goes `astray`."""
 
     first: Attachment
     last: Attachment
     crossing: tuple[Arc, ...] | None
+    astray: tuple[Arc, ...] = ()
 
     @property
     def arrives(self) -> bool:
@@ -48,7 +69,21 @@ class UplinkPath(NamedTuple):
     @property
     def arcs(self) -> tuple[Arc, ...]:
         """Return the arcs that the message takes."""
-        return self.first.arcs if self.crossing is None else (*self.first.arcs, *self.crossing, *self.last.arcs)
+        if self.crossing is None:
+            return (*self.first.arcs, *self.astray)
+        return (*self.first.arcs, *self.crossing, *self.last.arcs)
+
+    @property
+    def end(self) -> End:
+        """Return how the path ends."""
+        if self.arrives:
+            return "arrived"
+        return "looped" if self.loops else "stopped"
+
+    @property
+    def loops(self) -> bool:
+        """Return whether the message returns to a broker."""
+        return self.brokers[-1] in self.brokers[:-1]
 
     @property
     def brokers(self) -> tuple[int, ...]:
@@ -62,7 +97,7 @@ class UplinkPath(NamedTuple):
 
 
 class UplinkNetwork:
-    """The attachments of a topology's brokers, and the shortest paths between their hubs."""
+    """The attachments of a topology's brokers, and the paths between their hubs."""
 
     def __init__(self, model: BudgetModel) -> None:
         self.model = model
@@ -75,70 +110,97 @@ class UplinkNetwork:
             if not self.is_core[arc.tail] and not self.is_core[arc.head]:
                 self.direct.setdefault((arc.tail, arc.head), []).append(arc)
         self._attachments: dict[tuple[int, Role], list[Attachment]] = {}
-        self._towards: dict[int, Towards] = {}
-        self._crossings: dict[tuple[int, int, Failed], Choices] = {}
+        self._towards: dict[Target, Towards] = {}
+        self._crossings: dict[tuple[int, Target, Scenario], Choices] = {}
+        self._has_own_routes = cache(self._finds_own_routes)
 
     def attachments(self, broker: int, role: Role) -> list[Attachment]:
         """Return the ways in which a broker sends its publishers' messages, or receives those of its subscribers."""
         if self.is_core[broker]:
             return [Attachment(broker, broker)]
         if (broker, role) not in self._attachments:
-            if role == "publishers":
-                links = [(arc.head, arc) for arc in chain.from_iterable(self.model.hops[broker].values())]
-            else:
-                links = [(arc.tail, arc) for arc in self.model.arcs_into[broker]]
-            uplinks = [(hub, arc) for hub, arc in links if self.is_core[hub]]
+            uplinks = sorted(self.model.uplinks(broker, role), key=lambda uplink: uplink[1].link)
             self._attachments[broker, role] = [
                 Attachment(broker, hub, (arc,), is_choice=len(uplinks) > 1) for hub, arc in uplinks
             ]
         return self._attachments[broker, role]
 
-    def has_choice(self, source: int, dest: int) -> bool:
-        """Return whether several pairs of attachments could carry a message."""
-        pairs = len(self.attachments(source, "publishers")) * len(self.attachments(dest, "subscribers"))
-        return source != dest and pairs > 1
+    def target(self, last: Attachment) -> Target:
+        """Return the end of the crossings that lead to an attachment."""
+        return Target(last.hub, last.broker if last.arcs and self._has_own_routes(last.broker) else None)
 
-    def obstacle(self, source: int, dest: int) -> str | None:
-        """Return the reason why the uplinks of a route with a choice cannot be followed, or None."""
-        if self.model.leaves_shortest_paths(dest):
-            return phrase("uplinks-and-tables")
-        for arc in self.direct.get((source, dest), ()):
-            ends = product(self.attachments(source, "publishers"), self.attachments(dest, "subscribers"))
-            if any(first.arcs[0].cost + last.arcs[0].cost <= arc.cost for first, last in ends):
-                return phrase("uplinks-and-dear-link")
-        return None
+    def _finds_own_routes(self, edge: int) -> bool:
+        """Return whether the routes for an edge differ from those for its hubs."""
+        if not self.model.has_recovery:
+            return edge in self.model.edge_rows
+        uplinks = self.model.uplinks(edge, "subscribers")
+        if len(uplinks) > 1:
+            return False
+        hub, _ = uplinks[0]
+        is_compared = np.array(self.is_core)
+        is_compared[hub] = False
+        tables = []
+        for dest in (edge, hub):
+            part = columns.towards(self.model.overlay, columns.DestinationBlock(dest, dest + 1))
+            colours, _, brokers = part.keys.split(part.delta_key)
+            deltas = np.array((colours, brokers, part.delta_next))[:, is_compared[brokers]]
+            tables.append(np.append(part.base[dest][is_compared], deltas))
+        return not np.array_equal(*tables)
 
     def in_core(self, failed: Failed) -> Failed:
         """Return the part of a failure that can change a crossing."""
         brokers = frozenset(broker for broker in failed.brokers if self.is_core[broker])
         return Failed(failed.links & self._core_links, brokers)
 
-    def crossings(self, source: int, dest: int, failed: Failed) -> Choices:
-        """Return the shortest paths between two working hubs."""
-        if any(failed):
-            normal = self.crossings(source, dest, NOTHING_FAILED)
+    def crossings(self, source: int, target: Target, scenario: Scenario) -> Choices:
+        """Return the paths from one working hub to another."""
+        model, (failed, colour) = self.model, scenario
+        towards = self.towards(target)
+        if model.has_recovery:
+            assert colour is not None
+            key = source, target, Scenario(self.in_core(failed), colour if colour in towards.changing_colours else None)
+            if key not in self._crossings:
+                self._crossings[key] = towards.by_recovery_tables(source, colour, self.in_core(failed))
+            return self._crossings[key]
+        if any(failed) and not model.replaces_tables:
+            normal = self.crossings(source, target, Scenario(NOTHING_FAILED))
             if failed.links.isdisjoint(normal.links) and failed.brokers.isdisjoint(normal.brokers):
                 return normal
-            failed = self.in_core(failed)
-        if (source, dest, failed) not in self._crossings:
-            if dest not in self._towards:
-                self._towards[dest] = Towards(self.model, dest)
-            self._crossings[source, dest, failed] = self._towards[dest].shortest_choices(source, failed)
-        return self._crossings[source, dest, failed]
+        # A route whose next hop is an edge can be withdrawn, so only shortest paths ignore the failures of edges.
+        is_computed = target.edge is None and not model.leaves_shortest_paths(target.hub)
+        key = source, target, Scenario(self.in_core(failed) if is_computed else failed)
+        if key not in self._crossings:
+            self._crossings[key] = towards.choices(source, key[2].failed, has_failure=any(failed))
+        return self._crossings[key]
+
+    def towards(self, target: Target) -> Towards:
+        """Return the search for the crossings that end at a target."""
+        if target not in self._towards:
+            self._towards[target] = Towards(self.model, *target)
+        return self._towards[target]
+
+    def are_joined(self, first: Attachment, last: Attachment, failed: Failed) -> bool:
+        """Return whether working links lead from the hub of one attachment to that of another."""
+        shortest = self.towards(Target(last.hub)).shortest_choices(first.hub, self.in_core(failed))
+        return first.hub == last.hub or bool(shortest.steps[first.hub])
 
     def working(self, broker: int, role: Role, failed: Failed) -> list[Attachment]:
         """Return the `attachments` that a failure spares."""
         return [attachment for attachment in self.attachments(broker, role) if attachment.works(failed)]
 
-    def paths(self, source: int, dest: int, failed: Failed) -> list[UplinkPath]:
-        """Return the path over each pair of working attachments. There is none while a direct link works."""
+    def ends(self, source: int, dest: int, failed: Failed) -> list[tuple[Attachment, Attachment]]:
+        """Return each pair of working attachments. There is none while a direct link works."""
         if not all(map(failed.stops, self.direct.get((source, dest), ()))):
             return []
+        return list(product(self.working(source, "publishers", failed), self.working(dest, "subscribers", failed)))
+
+    def paths(self, source: int, dest: int, scenario: Scenario) -> list[UplinkPath]:
+        """Return the path over each pair of `ends`, on which each tie goes to the first broker."""
         paths = []
-        for first, last in product(
-            self.working(source, "publishers", failed), self.working(dest, "subscribers", failed)
-        ):
-            paths.append(UplinkPath(first, last, first_path(self.crossings(first.hub, last.hub, failed))))
+        for first, last in self.ends(source, dest, scenario.failed):
+            choices = self.crossings(first.hub, self.target(last), scenario)
+            crossing = first_path(choices)
+            paths.append(UplinkPath(first, last, crossing, choices.own_path() if crossing is None else ()))
         return paths
 
     def length(self, path: UplinkPath, measure: Measure) -> int:
@@ -161,13 +223,14 @@ def length_of(arcs: Iterable[Arc], measure: Measure) -> int:
 
 
 def first_path(choices: Choices) -> tuple[Arc, ...] | None:
-    """Return the shortest path on which each tie goes to the first broker, as in the overlay. None means no path."""
-    if choices.path is not None:
-        return choices.path
-    arcs, broker = [], choices.source
-    while broker != choices.dest:
-        if not choices.steps[broker]:
-            return None
-        arcs.append(min(choices.steps[broker]))
-        broker = arcs[-1].head
-    return tuple(arcs)
+    """Return the path on which each tie goes to the first broker, as in the overlay, or None if that is lost."""
+    arcs = choices.own_path()
+    return arcs if choices.dest == (arcs[-1].head if arcs else choices.source) else None
+
+
+def lost_arcs(choices: Choices) -> tuple[Arc, ...] | None:
+    """Return the arcs of a message that some way to break ties loses, or None if all arrive."""
+    brokers = None if choices.path is not None else choices.lost_path()
+    if brokers is None:
+        return None
+    return tuple(next(arc for arc in choices.steps[tail] if arc.head == head) for tail, head in pairwise(brokers))

@@ -6,11 +6,14 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from fractions import Fraction
+from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
 
 from momlint.analysers.routed.budgets.longest import failed_in
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, BudgetModel, Failed
-from momlint.analysers.routed.uplinks.network import UplinkNetwork, UplinkPath
+from momlint.analysers.routed.uplinks.network import Scenario, UplinkNetwork, UplinkPath
 from momlint.base.decimals import written
 from momlint.base.phrasing import arrow
 
@@ -34,55 +37,75 @@ class UplinkRoutes:
         self._topology = topology
         self._overlay = overlay
         self._network = UplinkNetwork(BudgetModel(topology, overlay))
-        self._last: tuple[int, Failed] = -1, NOTHING_FAILED
+        self._last = Scenario(NOTHING_FAILED)
 
-    def obstacle(self, source: int, dest: int) -> str | None:
-        """Return the reason why the uplinks of a route cannot be followed, or None."""
-        return self._network.obstacle(source, dest) if self._network.has_choice(source, dest) else None
+    def scenario(self, colour: int) -> Scenario:
+        """Return a colour with the links and brokers that are down in it."""
+        if self._last.colour != colour:
+            self._last = Scenario(failed_in(self._overlay, colour), colour)
+        return self._last
 
-    def failed(self, colour: int) -> Failed:
-        """Return the links and brokers that are down in a colour."""
-        if self._last[0] != colour:
-            self._last = colour, failed_in(self._overlay, colour)
-        return self._last[1]
+    @cached_property
+    def normal(self) -> Scenario:
+        """Return normal operation. Recovery tables that lack it follow their first colour."""
+        has_failure = self._overlay.failed_link.any(axis=1) | self._overlay.failed_broker.any(axis=1)
+        return Scenario(NOTHING_FAILED, int(np.argmin(has_failure)))
 
-    def between(self, source: int, dest: int, failed: Failed) -> list[UplinkRoute]:
-        """Return a path for each choice of working uplinks. A route without a choice or with an `obstacle` has none."""
+    @property
+    def changes_every_route(self) -> bool:
+        """Return whether a colour can change a route although it stops none of the route's links."""
+        return self._network.model.has_recovery or self._network.model.replaces_tables
+
+    def between(self, source: int, dest: int, scenario: Scenario) -> list[UplinkRoute]:
+        """Return a path for each choice of working uplinks. A route without a choice has none."""
         network = self._network
-        if not network.has_choice(source, dest) or network.obstacle(source, dest):
+        if not network.model.has_uplink_choice(source, dest):
             return []
-        paths = network.paths(source, dest, failed)
-        if len(paths) < 2:
+        paths = network.paths(source, dest, scenario)
+        if len(paths) < 2 and not self.follows_hubs(source, dest):
             return []
         return [
             UplinkRoute(path, len(path.arcs), network.length(path, "latency") * network.model.unit) for path in paths
         ]
 
-    def links_of(self, source: int, dest: int, failed: Failed = NOTHING_FAILED) -> set[int]:
+    def follows_hubs(self, source: int, dest: int) -> bool:
+        """Return whether a route has an edge, and may leave the shortest paths."""
+        return self._network.model.follows_hubs(source, dest)
+
+    def are_joined(self, path: UplinkPath, failed: Failed) -> bool:
+        """Return whether working links lead from the first hub of a path to its last one."""
+        return self._network.are_joined(path.first, path.last, failed)
+
+    def links_of(self, source: int, dest: int, scenario: Scenario) -> set[int]:
         """Return the links whose failure can change the paths of a route."""
-        links = {arc.link for arc in self._network.direct.get((source, dest), ())}
-        for route in self.between(source, dest, failed):
-            links.update(arc.link for arc in (*route.path.arcs, *route.path.last.arcs))
+        network = self._network
+        links = {arc.link for arc in network.direct.get((source, dest), ())}
+        for path, _, _ in self.between(source, dest, scenario):
+            links.update(arc.link for arc in (*path.arcs, *path.last.arcs))
+            if self.follows_hubs(source, dest):
+                links |= network.crossings(path.first.hub, network.target(path.last), scenario).links
         return links
 
-    def needed_links(self, source: int, dest: int, failed: Failed) -> list[int]:
+    def needed_links(self, source: int, dest: int, scenario: Scenario) -> list[int]:
         """Return the links without each of which some working uplink loses the messages of a route."""
-        needed = []
-        for link in sorted(self.links_of(source, dest, failed)):
-            routes = self.between(source, dest, failed._replace(links=failed.links | {link}))
+        needed, failed = [], scenario.failed
+        for link in sorted(self.links_of(source, dest, scenario)):
+            routes = self.between(source, dest, scenario._replace(failed=failed._replace(links=failed.links | {link})))
             if not all(route.path.arrives for route in routes):
                 needed.append(link)
         return needed
 
     def survives_single_failures(self, source: int, dest: int) -> bool:
-        """Return whether each working uplink is known to deliver after any one link, broker or group fails."""
+        """Return whether links still join the hubs of each working uplink after any one link, broker or group fails."""
         failures = [Failed(frozenset(group.links), frozenset(group.brokers)) for group in self._topology.groups]
-        for index in self.links_of(source, dest):
+        for index in self.links_of(source, dest, self.normal):
             link = self._topology.links[index]
             failures.append(Failed(links=frozenset([index])))
             failures += (Failed(brokers=frozenset([end])) for end in (link.tail, link.head))
-        routes = (route for failed in (NOTHING_FAILED, *failures) for route in self.between(source, dest, failed))
-        return self.obstacle(source, dest) is None and all(route.path.arrives for route in routes)
+        for failed in (NOTHING_FAILED, *failures):
+            if not all(self._network.are_joined(*ends, failed) for ends in self._network.ends(source, dest, failed)):
+                return False
+        return True
 
     def names(self, route: UplinkRoute) -> tuple[str, ...]:
         """Return the ids of the brokers that a message visits."""
@@ -92,8 +115,12 @@ class UplinkRoutes:
         """Describe a choice, as in "if `mill` uses its uplink `mill--east`"."""
         return f"if {self._network.describe(route.path)}"
 
-    def describe(self, route: UplinkRoute) -> str:
-        """Describe a choice and its result."""
+    def describe(self, route: UplinkRoute, colour: int) -> str:
+        """Describe a choice and its result in a colour."""
+        if not route.path.arrives and self.are_joined(route.path, self.scenario(colour).failed):
+            names = self.names(route)
+            fate = "it loops" if route.path.loops else f"it stops at {names[-1]}"
+            return f"{self.condition(route)}: lost, because {fate}, {arrow(names)}"
         if not route.path.arrives:
             start, end = (self._topology.brokers[end.hub].id for end in (route.path.first, route.path.last))
             return f"{self.condition(route)}: lost, because no path leads from {start} to {end}"

@@ -13,23 +13,25 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import product
+from itertools import chain, product
 from typing import NamedTuple
 
 from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, Failed, Measure
-from momlint.analysers.routed.uplinks.network import Attachment, UplinkNetwork, UplinkPath, first_path, length_of
+from momlint.analysers.routed.uplinks.network import (
+    Attachment,
+    Scenario,
+    Target,
+    UplinkNetwork,
+    UplinkPath,
+    first_path,
+    length_of,
+    lost_arcs,
+)
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.takeover import Role
 from momlint.model.topology.uplinks import required_topics, topics_with_several_uplinks
-
-
-class Scenario(NamedTuple):
-    """A failure, and the index of the colour that declares it."""
-
-    failed: Failed
-    colour: int | None = None
 
 
 class Example(NamedTuple):
@@ -38,6 +40,8 @@ class Example(NamedTuple):
     path: UplinkPath
     scenario: Scenario
     length: int = 0
+    #: Whether the message is lost only if a hub breaks a tie in another way than momlint.
+    needs_tie: bool = False
 
 
 class Record(NamedTuple):
@@ -53,8 +57,6 @@ class UplinkResults:
     """What the search found. Topics are indices into `required_topics`."""
 
     checked: list[int] = field(default_factory=list)
-    #: The topics that cannot be checked, by the reason.
-    unchecked: dict[str, list[int]] = field(default_factory=dict)
     #: For each topic, one example for each pair of sides that loses its messages.
     lost: dict[int, list[Example]] = field(default_factory=dict)
     longest: dict[Record, Example] = field(default_factory=dict)
@@ -63,7 +65,7 @@ class UplinkResults:
 class _Side(NamedTuple):
     """What some attachments share. Their brokers serve clients while all brokers in `after` are down."""
 
-    hub: int
+    target: Target
     after: tuple[int, ...]
     is_choice: bool
     #: The only broker of the side if it has a link to another edge, or else -1.
@@ -71,10 +73,10 @@ class _Side(NamedTuple):
 
 
 class _Crossing:
-    """The shortest paths between two hubs in some `scenarios`. `first` is their `first_path`."""
+    """The paths between two hubs in some `scenarios`. `first` is their `first_path`."""
 
     def __init__(self, choices: Choices) -> None:
-        self._choices = choices
+        self.choices = choices
         self.first = first_path(choices)
         self.scenarios: list[Scenario] = []
         self._measured: dict[Measure, list[tuple[bool, tuple[Arc, ...], int]]] = {}
@@ -83,7 +85,7 @@ class _Crossing:
         """Return the first and the longest path, each as `Record.any_tie`, its arcs and its length."""
         if measure not in self._measured:
             self._measured[measure] = []
-            for any_tie, arcs in ((False, self.first), (True, self._choices.longest_path(measure))):
+            for any_tie, arcs in ((False, self.first), (True, self.choices.longest_path(measure))):
                 if arcs is not None:
                     self._measured[measure].append((any_tie, arcs, length_of(arcs, measure)))
         return self._measured[measure]
@@ -96,14 +98,16 @@ class UplinkSearch:
         self._network = network
         self._model = model = network.model
         topology = model.topology
-        self._failures = None if topology.tolerate is None else FailureSearch(model, topology.tolerate)
-        self._declared = [Scenario(NOTHING_FAILED)]
+        # Recovery tables have routes only for the declared colours.
+        tolerate = None if model.has_recovery else topology.tolerate
+        self._failures = None if tolerate is None else FailureSearch(model, tolerate)
+        self._declared = [] if model.has_recovery else [Scenario(NOTHING_FAILED)]
         for index, colour in enumerate(topology.colours):
-            if colour.has_failures and not colour.incomplete:
+            if (colour.has_failures or model.has_recovery) and not colour.incomplete:
                 failed = Failed(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
                 self._declared.append(Scenario(failed, index))
         self._linked_edges = {edge for ends in network.direct for edge in ends}
-        self._known: dict[tuple[int, int, Failed], list[_Crossing]] = {}
+        self._known: dict[tuple[int, Target, Failed], list[_Crossing]] = {}
         self._results = UplinkResults()
 
     def run(self) -> UplinkResults:
@@ -114,21 +118,9 @@ class UplinkSearch:
         for budget in self._model.budgets:
             budgets[budget.topic].append(budget)
         for index in topics_with_several_uplinks(topology):
-            if (reason := self._obstacle(topics[index])) is not None:
-                self._results.unchecked.setdefault(reason, []).append(index)
-            else:
-                self._results.checked.append(index)
-                self._search_topic(index, topics[index], budgets[index])
+            self._results.checked.append(index)
+            self._search_topic(index, topics[index], budgets[index])
         return self._results
-
-    def _obstacle(self, topic: Topic) -> str | None:
-        sources = [server.broker for server in self._model.servers_of(topic.publishers, "publishers")]
-        for dest, _, _ in self._model.servers_of(topic.subscribers, "subscribers"):
-            if self._model.leaves_shortest_paths(dest) or dest in self._linked_edges:
-                for source in sources:
-                    if self._network.has_choice(source, dest) and (reason := self._network.obstacle(source, dest)):
-                        return reason
-        return None
 
     def _search_topic(self, index: int, topic: Topic, budgets: Sequence[Budget]) -> None:
         senders, receivers = self._sides(topic.publishers, "publishers"), self._sides(topic.subscribers, "subscribers")
@@ -136,7 +128,8 @@ class UplinkSearch:
             if not start.is_choice and not end.is_choice:
                 continue
             crossings = self._crossings(start, end)
-            if (example := next(self._losses(crossings, firsts, lasts), None)) is not None:
+            losses = chain(*(self._losses(crossings, firsts, lasts, by_tie=by_tie) for by_tie in (False, True)))
+            if (example := next(losses, None)) is not None:
                 self._results.lost.setdefault(index, []).append(example)
             for budget in budgets:
                 self._measure(budget, crossings, firsts, lasts)
@@ -146,14 +139,16 @@ class UplinkSearch:
         for server in self._model.servers_of(homes, role):
             linked_edge = server.broker if server.broker in self._linked_edges else -1
             for attachment in self._network.attachments(server.broker, role):
-                sides[_Side(attachment.hub, server.after, attachment.is_choice, linked_edge)].append(attachment)
+                target = self._network.target(attachment) if role == "subscribers" else Target(attachment.hub)
+                sides[_Side(target, server.after, attachment.is_choice, linked_edge)].append(attachment)
         return sides
 
     def _crossings(self, start: _Side, end: _Side) -> list[_Crossing]:
         """Return the distinct crossings in the scenarios in which messages travel between two sides."""
         direct = self._network.direct.get((start.linked_edge, end.linked_edge), ())
         needed = Failed(frozenset(arc.link for arc in direct), frozenset((*start.after, *end.after)))
-        key = start.hub, end.hub, needed
+        source, dest = start.target.hub, end.target.hub
+        key = source, end.target, needed
         if key not in self._known:
             scenarios = list(self._declared)
             if self._failures is not None:
@@ -161,38 +156,42 @@ class UplinkSearch:
             crossings: dict[int, _Crossing] = {}
             for scenario in scenarios:
                 links, brokers = scenario.failed
-                if needed.links <= links and needed.brokers <= brokers and brokers.isdisjoint((start.hub, end.hub)):
-                    choices = self._network.crossings(start.hub, end.hub, scenario.failed)
+                if needed.links <= links and needed.brokers <= brokers and brokers.isdisjoint((source, dest)):
+                    choices = self._network.crossings(source, end.target, scenario)
                     if id(choices) not in crossings:
                         crossings[id(choices)] = _Crossing(choices)
                     crossings[id(choices)].scenarios.append(scenario)
             self._known[key] = list(crossings.values())
         return self._known[key]
 
-    def _dependencies(self, source: int, dest: int, needed: Failed, failed: Failed) -> Failed:
+    def _dependencies(self, source: int, target: Target, needed: Failed, failed: Failed) -> Failed:
         """Return the links and brokers to fail next: first the `needed` ones, and then those of the crossing."""
-        if not failed.brokers.isdisjoint((source, dest)):
+        if not failed.brokers.isdisjoint((source, target.hub)):
             return NOTHING_FAILED
         missing = Failed(needed.links - failed.links, needed.brokers - failed.brokers)
         if any(missing):
             return missing
-        choices = self._network.crossings(source, dest, failed)
-        return Failed(frozenset(choices.links), frozenset(choices.brokers - {dest}))
+        if self._model.replaces_tables and not any(failed):
+            topology = self._model.topology  # Any failure replaces the tables with shortest paths.
+            return Failed(frozenset(range(len(topology.links))), frozenset(range(len(topology.brokers))))
+        choices = self._network.crossings(source, target, Scenario(failed))
+        return Failed(frozenset(choices.links), frozenset(choices.brokers - {target.hub}))
 
     def _losses(
-        self, crossings: Sequence[_Crossing], firsts: Sequence[Attachment], lasts: Sequence[Attachment]
+        self, crossings: Sequence[_Crossing], firsts: Sequence[Attachment], lasts: Sequence[Attachment], *, by_tie: bool
     ) -> Iterator[Example]:
-        """Yield messages that are lost although other uplinks would deliver them."""
+        """Yield messages that are lost although their route has a path. With `by_tie`, they need another tie-break."""
         for crossing in crossings:
-            if crossing.first is not None:
+            if (crossing.first is not None) != by_tie:
                 continue
-            for scenario in crossing.scenarios:
+            astray = lost_arcs(crossing.choices) if by_tie else crossing.choices.own_path()
+            for scenario in crossing.scenarios if astray is not None else ():
                 failed = scenario.failed
                 ends = self._distinct(firsts, "publishers", failed), self._distinct(lasts, "subscribers", failed)
                 for first, last in product(*ends):
-                    paths = self._network.paths(first.broker, last.broker, failed)
-                    if first.broker != last.broker and any(path.arrives for path in paths):
-                        yield Example(UplinkPath(first, last, None), scenario)
+                    others = self._network.ends(first.broker, last.broker, failed)
+                    if first.broker != last.broker and any(self._network.are_joined(*pair, failed) for pair in others):
+                        yield Example(UplinkPath(first, last, None, astray or ()), scenario, needs_tie=by_tie)
 
     def _distinct(self, attachments: Sequence[Attachment], role: Role, failed: Failed) -> list[Attachment]:
         """Return enough working attachments to stand for each set of hubs that their brokers can still use."""

@@ -11,6 +11,7 @@ from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Towards
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, BudgetModel, Failed
 from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes
+from momlint.analysers.routed.uplinks.network import Scenario
 from momlint.analysers.routed.uplinks.routes import UplinkRoutes
 from momlint.analysers.routed.why.question import WhyQuery, overlay_towards
 
@@ -73,7 +74,7 @@ def _changing_failures(question: WhyQuery, tolerate: Tolerate, homes: tuple[int,
             return NOTHING_FAILED
         source, dest = ends
         choices = towards(dest).choices(source, failed, has_failure=any(failed))
-        links = choices.links.union(() if uplinks is None else uplinks.links_of(source, dest, failed))
+        links = choices.links.union(() if uplinks is None else uplinks.links_of(source, dest, Scenario(failed)))
         brokers = {end for link in links for end in (topology.links[link].tail, topology.links[link].head)}
         return Failed(frozenset(links), frozenset((*ends, *brokers, *choices.brokers)))
 

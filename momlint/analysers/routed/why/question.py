@@ -19,6 +19,7 @@ from momlint.analysers.routed.overlay.following import MessagePath, entry, walk
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.base.search import reachable
+from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
@@ -64,7 +65,16 @@ class WhyQuery:
     @cached_property
     def basis(self) -> Basis:
         """Return the origin of the colour's next hops: configured routes, shortest paths or both."""
+        if self.follows_hubs:
+            return "both"
         return basis(self.topology, self.overlay, self.colour)
+
+    @cached_property
+    def follows_hubs(self) -> bool:
+        """Return whether the message has an edge at one end, and follows configured routes between the hubs."""
+        brokers = self.topology.brokers
+        has_edge = not (brokers[self.source].transit and brokers[self.dest].transit)
+        return has_edge and self.dest in hub_routed(self.topology)
 
     @cached_property
     def walk(self) -> MessagePath:
@@ -108,6 +118,8 @@ class WhyQuery:
         """Return the same query on the topology without some links."""
         removed = list(links)
         topology = _without(self.topology, removed)
+        if topology.recovery_rows is not None and self.follows_hubs:
+            return replace(self, topology=topology, overlay=overlay_towards(topology, [self.dest]))
         if topology.recovery_rows is not None:
             overlay = with_arcs(self.overlay, ~np.isin(self.overlay.arc_link, removed))
             return replace(self, topology=topology, overlay=overlay)

@@ -122,8 +122,9 @@ class Resolver:
         declared_topics = topics.resolve()
         protocol = resolve_protocol(context)
         by_latency = routes_by_latency(context) and protocol != "relay"
-        table_rows = resolve_tables(context, brokers)
         after_failure, static_rows = resolve_reaction(context)
+        withdraws = static_rows == "withdraw" and protocol == "shortest-path"
+        table_rows = resolve_tables(context, brokers, withdraws=withdraws)
         colours, colours_declared = scenarios.resolve_colours()
         recovery = RecoveryResolver(context, brokers, scenarios)
         recovery_rows, recovery_file = recovery.resolve(self._directories, colours)

@@ -5,12 +5,14 @@
       hub: {"edge-*": ["edge-*"], core: ["*"]}    # each edge is the next hop for itself
 
 The narrowest destination wins, and then the narrowest table. If neither of two routes wins, both rows get the
-destination, and MOM404 reports them. Later steps see only the expanded rows.
+destination, and MOM404 reports them. Later steps see only the expanded rows. If rows can be withdrawn, a row also
+keeps the destinations that it has lost.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
@@ -18,7 +20,7 @@ from momlint.findings import Draft, Place
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.route_patterns import BrokerPatterns, Precedence
-from momlint.model.topology.resolved import TableRow
+from momlint.model.topology.resolved import HiddenDestination, TableRow
 
 
 class _Destinations(NamedTuple):
@@ -56,10 +58,17 @@ class _Claim(NamedTuple):
         return destination if self.route.via is None else self.route.via
 
 
-def resolve_tables(context: ResolutionContext, brokers: BrokerResolver) -> list[TableRow]:
-    """Return the entries of the routing tables, grouped by broker."""
+class _Share(NamedTuple):
+    """The destinations that a route has `won`, with their positions in its list, and those that others have won."""
+
+    won: dict[int, int]
+    hidden: list[HiddenDestination]
+
+
+def resolve_tables(context: ResolutionContext, brokers: BrokerResolver, *, withdraws: bool) -> list[TableRow]:
+    """Return the entries of the routing tables, grouped by broker. With `withdraws`, they have hidden destinations."""
     routes_at = _TableReader(context, brokers).routes_by_broker()
-    return [row for location, routes in routes_at.items() for row in _rows(location, routes)]
+    return [row for location, routes in routes_at.items() for row in _rows(location, routes, withdraws=withdraws)]
 
 
 class _TableReader:
@@ -134,7 +143,7 @@ class _TableReader:
         return [_Destinations(None, exact, positions), *patterns]
 
 
-def _rows(location: int, routes: Sequence[_Route]) -> Iterator[TableRow]:
+def _rows(location: int, routes: Sequence[_Route], *, withdraws: bool) -> Iterator[TableRow]:
     """Yield the rows of one broker."""
     if not any(route.table_pattern or route.patterns for route in routes):
         for place, _, via, exact, _ in routes:
@@ -143,25 +152,33 @@ def _rows(location: int, routes: Sequence[_Route]) -> Iterator[TableRow]:
         return
     # In `"*": {hub: ["*"]}`, the hub does not forward to itself.
     routes = [route for route in routes if not (route.table_pattern and route.via == location)]
-    for route, positions in zip(routes, _assigned(location, routes), strict=True):
-        patterns = frozenset(pattern.positions[0] for pattern in route.patterns if pattern.positions)
+    for route, share in zip(routes, _assigned(location, routes), strict=True):
+        hidden = tuple(share.hidden) if withdraws else ()
+        used = [pattern for pattern in route.patterns if pattern.positions]
         is_shared = route.table_pattern is not None or route.via is None
+        row = partial(
+            TableRow,
+            route.place,
+            location,
+            pattern_index=frozenset(pattern.positions[0] for pattern in used),
+            is_shared=is_shared,
+            default_index=frozenset(pattern.positions[0] for pattern in used if pattern.pattern == "*"),
+        )
         if route.via is None:
-            for broker, position in positions.items():
-                yield TableRow(route.place, location, broker, (broker,), (position,), patterns, is_shared)
-        elif positions or not is_shared:
-            brokers = tuple(positions)
-            yield TableRow(route.place, location, route.via, brokers, tuple(positions.values()), patterns, is_shared)
+            yield from (row(broker, (broker,), (position,)) for broker, position in share.won.items())
+            yield from (row(destination.broker, (), (), hidden=(destination,)) for destination in hidden)
+        elif share.won or hidden or not is_shared:
+            yield row(route.via, tuple(share.won), tuple(share.won.values()), hidden=hidden)
 
 
-def _assigned(location: int, routes: Sequence[_Route]) -> list[dict[int, int]]:
-    """Return the destinations that each route of a broker wins, with their positions in the route's list."""
+def _assigned(location: int, routes: Sequence[_Route]) -> list[_Share]:
+    """Divide the destinations among the routes of a broker."""
     claims = [
         _Claim(number, route, destinations)
         for number, route in enumerate(routes)
         for destinations in (route.exact, *route.patterns)
     ]
-    assigned: list[dict[int, int]] = [{} for _ in routes]
+    assigned = [_Share({}, []) for _ in routes]
     claimed: dict[int, tuple[_Claim, ...]] = {}
     for claim in sorted(claims, key=lambda claim: claim.precedence.breadth()):
         won = dict(zip(claim.destinations.brokers, claim.destinations.positions, strict=True))
@@ -170,9 +187,9 @@ def _assigned(location: int, routes: Sequence[_Route]) -> list[dict[int, int]]:
         claimed.update(dict.fromkeys(won, (claim,)))
         for broker, rivals in contested.items():
             claimed[broker] = (*rivals, claim)
-            winners = (rival for rival in rivals if broker in assigned[rival.number])
+            winners = (rival for rival in rivals if broker in assigned[rival.number].won)
             is_repeat = any(winner.hop_to(broker) == claim.hop_to(broker) for winner in winners)
             if is_repeat or any(rival.precedence.overrides(claim.precedence) for rival in rivals):
-                del won[broker]
-        assigned[claim.number].update(won)
+                assigned[claim.number].hidden.append(HiddenDestination(broker, len(rivals), won.pop(broker)))
+        assigned[claim.number].won.update(won)
     return assigned
