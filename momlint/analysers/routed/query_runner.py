@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.smt import SmtEngine
     from momlint.analysers.routed.smv.engine import SmvEngine
+    from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.result import SpecResult
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
     from momlint.model.topology.resolved import Spec, Topology
@@ -53,8 +54,6 @@ T = TypeVar("T")
 QUESTION_SECONDS = 60.0
 #: The advice for a query that ran out of time.
 MORE_TIME = "increase `--timeout`"
-#: The advice for a query that cannot follow ``uplinks: one``.
-BEST_UPLINK = "set `routing: {uplinks: best}` to check this on the assumption that edges use their best uplink"
 
 #: Solvers give better messages when their own timeouts expire, so our fallback timeout is longer by this factor.
 _GRACE = 1.5
@@ -223,15 +222,17 @@ class QueryRunner:
         return answers
 
     def specification(
-        self, overlay: Overlay, names: SpecVocabulary, spec: Spec, subject: str, moves: Moves | None = None
+        self, overlay: Overlay, names: SpecVocabulary, spec: Spec, subject: str, moves: Moves | None, walks: WalkSearch
     ) -> SpecResult:
         """Check a temporal specification. Pass `moves` to reuse the transition function across specifications."""
         from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecUndecided
 
-        result = self.decide(Specification(overlay, names, spec, moves, self.timeout or QUESTION_SECONDS, subject))
+        result = self.decide(
+            Specification(overlay, names, spec, moves, walks, self.timeout or QUESTION_SECONDS, subject)
+        )
         if not isinstance(result, SpecError | SpecUndecided):
             self.specifications += 1
-            self.false_specifications += isinstance(result, SpecFalse)
+            self.false_specifications += isinstance(result, SpecFalse) and not result.trace.needs_tie
         return result
 
     def decide(self, request: EngineRequest[Answer], passed: float = 0.0, *, is_final: bool = True) -> Answer:

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
     from momlint.analysers.routed.questions.spread import Distributor
+    from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.formula import Formula
     from momlint.analysers.temporal.result import SpecResult
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
@@ -306,6 +307,7 @@ class Specification(EngineRequest["SpecResult"]):
     names: SpecVocabulary
     spec: Spec
     moves: Moves | None
+    walks: WalkSearch
     timeout: float | None
     subject: str
     falls_to_smt: bool = False
@@ -326,7 +328,9 @@ class Specification(EngineRequest["SpecResult"]):
 
         if guess is not None:
             return self._solved_by(engine)
-        result = decide_spec(self.overlay, self.names, self.spec.text, self.spec.logic, self.timeout, self.moves)
+        result = decide_spec(
+            self.overlay, self.names, self.spec.text, self.spec.logic, self.timeout, self.moves, self.walks
+        )
         return QueryUndecided(result.reason) if isinstance(result, SpecUndecided) else result
 
     def is_confirmable(self, engine: str) -> bool:
@@ -344,13 +348,15 @@ class Specification(EngineRequest["SpecResult"]):
         return None
 
     def _solved_by(self, engine: Any) -> SpecResult | QueryUndecided:
+        from momlint.analysers.routed.forwarding_rules import forwarding_rules
         from momlint.analysers.routed.overlay.moves import moves
         from momlint.analysers.routed.smt.specifications import violation_script
         from momlint.analysers.temporal.result import SpecFalse, SpecTrace, SpecTrue
 
         formula = self._path_formula()
         assert formula is not None
-        script = violation_script(self.overlay, self.names, self.moves or moves(self.overlay), formula)
+        steps = self.moves or moves(self.overlay)
+        script = violation_script(self.overlay, self.names, steps, forwarding_rules(self.walks), formula)
         is_violated = engine.is_satisfiable(script)
         if isinstance(is_violated, QueryUndecided):
             return is_violated

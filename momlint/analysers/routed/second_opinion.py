@@ -36,7 +36,7 @@ def confirm_delivery(context: CheckContext, silent: Set[str]) -> None:
             ask.credits[name] = credit.trusting(*trusted)
         elif name in _DELIVERY and credit.solver is SolverCheck.WITNESS:
             ask.credits[name] = Credit(credit.engines, SolverCheck.SEARCH)
-        elif name is Property.SPECIFICATIONS and _computes_next_hops(context):
+        elif name is Property.SPECIFICATIONS and Trusted.PATHS in trusted:
             ask.credits[name] = credit.trusting(Trusted.PATHS)
 
 
@@ -48,7 +48,7 @@ def _computes_next_hops(context: CheckContext) -> bool:
 def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
     """Yield what the delivery queries hold besides the topology's own links, tables and colours."""
     topology = context.topology
-    if _computes_next_hops(context) or topology.takeover or topology.unprotected:
+    if _computes_next_hops(context) or topology.takeover or topology.unprotected or context.is_hub_routed.any():
         yield Trusted.PATHS
     if topology.tolerate is not None and (context.keeps or context.has_failover_cuts):
         yield Trusted.SELECTED_FAILURES

@@ -17,6 +17,9 @@ class SpecTrace:
     In the path model, `colour` (None without colours), `source` and `dest` are ids, and `walk` lists the brokers
     visited. A loop of several brokers repeats its first broker, as in ``(1, 3, 1)``. In the failover model these fields
     are None or empty.
+
+    A path `is_alternative` if it comes from a failover, an uplink or a tie. `uplinks` describes those that the edges
+    have chosen. With `needs_tie`, the formula holds if ties are broken in the order of the brokers.
     """
 
     states: tuple[Mapping[str, str], ...]
@@ -26,6 +29,9 @@ class SpecTrace:
     dest: int | None = None
     topic: int | None = None
     walk: tuple[int, ...] = ()
+    is_alternative: bool = False
+    needs_tie: bool = False
+    uplinks: str = ""
 
     def lines(self) -> list[str]:
         """Format the trace: the first state in full, then the changes in each state, then the loop if there is one."""

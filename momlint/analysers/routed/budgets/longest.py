@@ -81,6 +81,11 @@ class Choices:
             taken[broker], broker = arc, arc.head
         return tuple(taken.values())
 
+    def next_hops(self, broker: int) -> list[int]:
+        """Return the brokers that may have the message after one of them. That includes itself if it may keep it."""
+        hops = sorted({arc.head for arc in self.steps[broker]})
+        return [*hops, broker] if not hops or broker in self.dropping else hops
+
     def lost_path(self) -> tuple[int, ...] | None:
         """Return the brokers of a path that loops or ends early, or None if every choice arrives."""
         safe = {self.dest}
@@ -231,7 +236,7 @@ class PathSearch:
         self.model = model
         is_asked = np.zeros(overlay.colours, np.bool_)
         is_asked[colours] = True
-        self._colours = _mask(is_asked)
+        self.colours = _mask(is_asked)
         self._with_failure = _mask(np.logical_or(overlay.failed_link.any(axis=1), overlay.failed_broker.any(axis=1)))
         self._failing_link = _masks(overlay.failed_link)
         self._failing_broker = _masks(overlay.failed_broker)
@@ -262,7 +267,11 @@ class PathSearch:
 
     def working(self, broker: int) -> int:
         """Return the colours in which a broker is up."""
-        return self._colours & ~self._failing_broker.get(broker, 0)
+        return self.colours & ~self._failing_broker.get(broker, 0)
+
+    def using(self, arc: Arc) -> int:
+        """Return the colours in which an arc works."""
+        return self.working(arc.tail) & self.working(arc.head) & ~self._failing_link.get(arc.link, 0)
 
     def serving(self, server: Server) -> int:
         """Return the colours in which a broker serves the clients of its `home`."""
@@ -557,3 +566,8 @@ def _masks(failed: NDArray[np.bool_]) -> dict[int, int]:
 def first_colour(colours: int) -> int:
     """Return the lowest member of a set of colours."""
     return (colours & -colours).bit_length() - 1
+
+
+def members_of(colours: int) -> list[int]:
+    """Return the members of a set of colours, ascending."""
+    return [colour for colour, bit in enumerate(reversed(f"{colours:b}")) if bit == "1"]

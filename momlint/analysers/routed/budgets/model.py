@@ -89,9 +89,13 @@ NOTHING_FAILED = Failed()
 
 
 class BudgetModel:
-    """The arcs, configured routes and budgets of a routed topology. A delay of 1 is `unit` milliseconds."""
+    """The arcs, configured routes and budgets of a routed topology. A delay of 1 is `unit` milliseconds.
 
-    def __init__(self, topology: Topology, overlay: Overlay) -> None:
+    A static route can lead to a transit broker that has one neighbour. With `skips_dead_ends`, the message stops before
+    that broker, which is enough to know that it is lost.
+    """
+
+    def __init__(self, topology: Topology, overlay: Overlay, *, skips_dead_ends: bool = True) -> None:
         self.topology = topology
         self.overlay = overlay
         self.has_recovery = topology.recovery_rows is not None
@@ -118,8 +122,8 @@ class BudgetModel:
             self.arcs_of_link[arc.link].append(arc)
             self.hops[arc.tail].setdefault(arc.head, []).append(arc)
             self.arcs_into[arc.head].append(arc)
-        self.is_stub = stubs_of(topology)
         self.is_edge = [not broker.transit for broker in topology.brokers]
+        self.is_stub = stubs_of(topology) if skips_dead_ends else self.is_edge
         self.hub_routed = hub_routed(topology)
         self._uplinks: dict[tuple[int, Role], list[tuple[int, Arc]]] = {}
         #: The transit brokers that each broker has an arc to, and those that have an arc to it, each with that arc.

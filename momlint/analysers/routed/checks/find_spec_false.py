@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.routing import with_routes
-from momlint.analysers.routed.query_runner import BEST_UPLINK, UndecidedScope
+from momlint.analysers.routed.walk_ends import served_ends
 from momlint.analysers.temporal.reading import can_check, read_spec, title
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
-from momlint.findings import Draft, Witness
-from momlint.model.topology.uplinks import needs_each_uplink
+from momlint.findings import Draft, RelatedDraft, Witness
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -32,19 +30,17 @@ def find(context: CheckContext) -> Iterator[Draft]:
     if not topology.specs or not can_check(topology):
         return
     from momlint.analysers.routed.overlay.moves import moves
+    from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.result import SpecFalse
     from momlint.analysers.temporal.vocabulary import names_of
 
-    # A specification is about all pairs of brokers, whatever the topics need.
-    if needs_each_uplink(replace(topology, topics=())):
-        subject = phrase("whether-specifications-hold-on-uplinks")
-        context.ask.leave_undecided(subject, phrase("uplinks-not-followed"), UndecidedScope(advice=BEST_UPLINK))
-        return
     names = names_of(topology)
     overlay = _with_routes_read(context.declared_overlay, names, topology.specs)
     steps = moves(overlay)
+    walks = WalkSearch(topology, overlay, context.declared_colours)
     for spec in topology.specs:
-        result = context.ask.specification(overlay, names, spec, phrase("whether-holds", title=title(spec)), steps)
+        subject = phrase("whether-holds", title=title(spec))
+        result = context.ask.specification(overlay, names, spec, subject, steps, walks)
         if isinstance(result, SpecFalse):
             trace = result.trace
             yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
@@ -65,7 +61,8 @@ def _with_routes_read(overlay: Overlay, names: SpecVocabulary, specs: Sequence[S
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:
-    _replay(context, spec, trace)
+    if not trace.is_alternative:
+        _replay(context, spec, trace)
     assert trace.source is not None
     assert trace.dest is not None
     witness = Witness(
@@ -78,21 +75,33 @@ def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Dra
     topic = phrase("of-topic", topic=context.topology.topics[trace.topic].name) if trace.topic is not None else ""
     label = "false"
     advice = "correct the route that misdirects the message (`momlint trace` shows each route), or the specification"
+    start, goal, moves = served_ends(context.topology, context.overlay, trace.colour or 0, trace.source, trace.dest)
+    related = []
+    for failed, _, noun in moves:
+        label = "false after a failover"
+        move = f"the {noun} of `{context.name(failed)}` move to this failover target"
+        related.append(RelatedDraft(context.topology.takeover_places[failed], move))
+    if trace.uplinks:
+        label = f"false if {trace.uplinks}"
+    fields = {"title": title(spec), "topic": topic, "source": witness.source, "destination": witness.destination}
+    message = phrase("path-spec-false", **fields)
     is_down = context.declared_overlay.failed_broker[trace.colour or 0]
-    if down := [context.name(end) for end in (trace.dest, trace.source) if is_down[end]]:
+    if trace.needs_tie:
+        message, label = phrase("tie-violates-spec", **fields), "depends on a tie"
+        advice = f"a broker may choose {arrow(witness.walk)}: raise the `cost` of one of its links"
+    elif down := [context.name(end) for end in (goal, start) if is_down[end]]:
         label = f"false: `{down[0]}` is down in `{witness.colour}`"
         advice = f"a specification also covers failed brokers; to skip them, write `{_for_working_ends(context, spec)}`"
     return Draft(
         "MOM701",
         spec.formula_place(),
-        phrase(
-            "path-spec-false", title=title(spec), topic=topic, source=witness.source, destination=witness.destination
-        ),
+        message,
         label=label,
         help=advice,
         data={"specification": spec.name or ""},
         witness=witness,
-        related=context.colour_defined(witness),
+        related=[*related, *context.colour_defined(witness)],
+        warned=trace.needs_tie,
     )
 
 

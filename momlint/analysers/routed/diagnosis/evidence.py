@@ -200,6 +200,11 @@ class EngineResults(SourceMap):
         is_routed[list(hub_routed(self.topology))] = True
         return is_routed
 
+    def follows_hubs(self, sources: NDArray[np.integer], dests: NDArray[np.integer]) -> NDArray[np.bool_]:
+        """Mark the pairs that have an edge, and whose messages follow configured routes between the hubs."""
+        transit, follows = self.overlay.transit, self.is_hub_routed[dests]
+        return follows if transit is None else follows & ~(transit[sources] & transit[dests])
+
     def chooses_hubs(self, sources: NDArray[np.integer], dests: NDArray[np.integer]) -> NDArray[np.bool_]:
         """Mark the pairs whose messages follow configured routes between one of several pairs of uplinks."""
         if not self.is_hub_routed.any():

@@ -8,10 +8,8 @@ from typing import TYPE_CHECKING
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.needs import Needs
-from momlint.analysers.routed.query_runner import BEST_UPLINK, UndecidedScope
 from momlint.analysers.routed.recovery.implied import implied_failures
 from momlint.base.phrasing import phrase
-from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -52,8 +50,6 @@ def derived(
         # The policy's requirement is complete even if the topology's own `tolerate` is unreadable.
         incomplete = topology.incomplete - {"failures.tolerate"}
         topology = replace(topology, tolerate=promise, section_places=places, incomplete=incomplete)
-    if needs_each_uplink(topology):
-        context.ask.leave_undecided(subject(policy), phrase("uplinks-not-followed"), UndecidedScope(advice=BEST_UPLINK))
     needs = Needs.of(len(topology.brokers), topics)
     if needed is not None:
         needs = needed(needs)

@@ -1,7 +1,7 @@
 """Check ``stays-within`` policies, which restrict topics to a set of allowed brokers.
 
 The check runs a delivery query on an overlay in which disallowed brokers drop all messages. It then follows each
-undelivered message to see whether it reached a disallowed broker.
+undelivered message to see whether it reached a disallowed broker. `alternatives` adds the other uplinks and ties.
 
 A *colour* is a failure scenario.
 """
@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -21,8 +22,10 @@ from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import NEVER
+from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of, subject
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
+from momlint.analysers.routed.uplinks.walks import brokers_of
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -32,6 +35,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.custom_rules.form import CustomRule
+    from momlint.analysers.routed.budgets.longest import Choices
     from momlint.analysers.routed.diagnosis.context import CheckContext
 
 
@@ -53,8 +57,56 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     restricted = derived(policy, context, topics, walks=True)
     clients_outside = _clients(restricted, outside)
     arrivals = _Arrivals.joined(_without_failover(policy, restricted, outside), _after_failover(restricted, outside))
-    for broker in sorted({*clients_outside, *arrivals.broker.tolist()}):
+    reported = {*clients_outside, *arrivals.broker.tolist()}
+    for broker in sorted(reported):
         yield _draft(policy, restricted, broker, clients_outside.get(broker), arrivals.of(broker))
+    yield from _over_other_paths(policy, restricted, outside, reported)
+
+
+def _over_other_paths(
+    policy: CustomRule, restricted: CheckContext, outside: NDArray[np.bool_], reported: set[int]
+) -> Iterator[Draft]:
+    """Yield a finding for each further disallowed broker that a message reaches over some uplink or tie."""
+    model, is_outside = restricted.model, outside.tolist()
+    unreported = set(np.flatnonzero(outside).tolist()) - reported
+    if not unreported:
+        return
+    paths_to: dict[int, list[OtherPath]] = {}
+    for path in other_paths(
+        restricted,
+        trait=is_outside.__getitem__,
+        is_checked=lambda source, dest: not (is_outside[source] or is_outside[dest]),
+        faulty=partial(_paths_outside, is_outside=is_outside),
+        with_ties=model.computes_routes and not all(model.is_edge[broker] for broker in unreported),
+    ):
+        if path.brokers[-1] in unreported:
+            paths_to.setdefault(path.brokers[-1], []).append(path)
+    for broker, paths in sorted(paths_to.items()):
+        path = min(paths, key=lambda path: (path.needs_tie, path.colour))
+        topics = tuple(dict.fromkeys(other.topic for other in paths if other.topic))
+        yield replace(
+            _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
+            label=path.label("leaves the allowed brokers", restricted),
+            affected=Affected(topics),
+            warned=path.needs_tie,
+        )
+
+
+def _paths_outside(choices: Choices, is_outside: list[bool]) -> list[tuple[int, ...]]:
+    """Return a path to each disallowed broker that a message may reach first. Prefer the path of the overlay."""
+    own = brokers_of(choices.source, choices.own_path())
+    path_to = {choices.source: own[:1]}
+    for position, broker in enumerate(own[:-1]):
+        if is_outside[broker]:
+            break
+        path_to.setdefault(own[position + 1], own[: position + 2])
+    waiting = list(path_to)
+    for broker in waiting:
+        for arc in () if is_outside[broker] else choices.steps[broker]:
+            if arc.head not in path_to:
+                path_to[arc.head] = (*path_to[broker], arc.head)
+                waiting.append(arc.head)
+    return [path for broker, path in path_to.items() if is_outside[broker]]
 
 
 class _Client(NamedTuple):
@@ -105,6 +157,7 @@ def _without_failover(policy: CustomRule, restricted: CheckContext, outside: NDA
     """Return the paths between allowed brokers that cross a disallowed broker, without failover."""
     overlay = restricted.overlay
     inside = ~outside[overlay.pair_source] & ~outside[overlay.pair_dest]
+    inside &= ~restricted.follows_hubs(overlay.pair_source, overlay.pair_dest)
     question = RoutingQuery("arrive", overlay.pair_source[inside], overlay.pair_dest[inside], restricted.all_colours)
     if not len(question.sources) or not len(question.colours):
         return _NONE
@@ -135,6 +188,7 @@ def _after_failover(restricted: CheckContext, outside: NDArray[np.bool_]) -> _Ar
     is_served = (at >= 0) & (to >= 0)
     colour, pair, at, to = colour[is_served], pair[is_served], at[is_served], to[is_served]
     first = first_outside(overlay, colour, at, to, outside)
+    first[restricted.follows_hubs(at, to)] = -1  # `_over_other_paths` follows these messages.
     # A subscriber that fails over to a disallowed broker is a violation even if no message arrives.
     first = np.where((first < 0) & outside[to], to, first)
     reaching = np.flatnonzero(first >= 0)
@@ -223,24 +277,35 @@ def _draft(
         restricted.names(path.brokers),
         cut=restricted.failed_names(colour),
     )
-    related += [
+    moves = [
         RelatedDraft(
             restricted.topology.takeover_places[failed],
             f"the {noun} of `{restricted.name(failed)}` move to this failover target",
         )
         for failed, _, noun in served_ends(restricted.topology, overlay, colour, *home).moves
     ]
-    first = topics[0] if topics else None
-    description = phrase("topic-reaches", topic=first) if first is not None else phrase("messages-reach")
-    return Draft(
-        policy.code,
-        place_of(restricted, first),
-        phrase("reaches-outside", what=description, name=name, allowed=allowed),
+    return replace(
+        _reaching_draft(policy, restricted, broker, topics[0] if topics else None, witness),
         label=f"leaves the allowed brokers{restricted.unnamed(colour)}",
-        help=policy.rule.remedy or "make a path through allowed brokers cheaper, or allow this broker in the rule",
-        data={**({"topic": first} if first is not None else {}), "broker": name},
-        witness=witness,
         steps=restricted.steps(path),
         affected=Affected(topics, len(pairs)),
-        related=[*related, *restricted.colour_defined(witness)],
+        related=[*related, *moves, *restricted.colour_defined(witness)],
+    )
+
+
+def _reaching_draft(
+    policy: CustomRule, restricted: CheckContext, broker: int, topic: str | None, witness: Witness
+) -> Draft:
+    """Build the finding for a message of a topic that reaches a disallowed broker."""
+    name = restricted.name(broker)
+    description = phrase("topic-reaches", topic=topic) if topic is not None else phrase("messages-reach")
+    declared = RelatedDraft(restricted.broker_place(broker), policy.declared(restricted.topology.brokers[broker]))
+    return Draft(
+        policy.code,
+        place_of(restricted, topic),
+        phrase("reaches-outside", what=description, name=name, allowed=policy.brokers.words("brokers")),
+        help=policy.rule.remedy or "make a path through allowed brokers cheaper, or allow this broker in the rule",
+        data={**({"topic": topic} if topic is not None else {}), "broker": name},
+        witness=witness,
+        related=[declared, *restricted.colour_defined(witness)],
     )

@@ -1,17 +1,24 @@
 """Check ``survives`` policies, which require delivery despite a number of link, broker and group failures.
 
 The check builds a *restricted* context that has only the policy's topics, with the policy's numbers as its ``tolerate``
-(``promise``). It then reuses the built-in rules MOM502 and MOM402, and rewords their findings.
+(``promise``). It then reuses the built-in rules about failures, ties and uplinks, and rewords their findings.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.routed.checks import find_failure_not_tolerated, find_failure_without_scenario
+from momlint.analysers.routed.checks import (
+    find_failure_not_tolerated,
+    find_failure_without_scenario,
+    find_tie_loses_message,
+)
+from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
 from momlint.base.phrasing import counted, phrase
@@ -22,7 +29,6 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.analysers.routed.diagnosis.context import CheckContext
 
 
 def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
@@ -48,6 +54,48 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
         for draft in find_failure_without_scenario.find(restricted):
             yield _at_first_topic(policy, restricted, draft, requirement)
     yield from _lost_messages(policy, restricted, tolerate, requirement)
+    covered = _with_covered_colours(restricted, tolerate)
+    yield from _lost_after_failover(policy, covered, requirement)
+    drafts = list(find_tie_loses_message.find(covered))
+    if covered.needs_each_uplink and covered.is_whole("routing.tables", "failures.takeover"):
+        drafts += UplinkFindings(covered, covered.model).losses()
+    for draft in drafts:
+        is_tie = draft.warned or draft.code == "MOM307"
+        yield replace(_at_first_topic(policy, covered, draft, requirement), warned=is_tie)
+
+
+def _with_covered_colours(restricted: CheckContext, promise: Tolerate) -> CheckContext:
+    """Return a context that skips the declared colours which the requirement does not cover."""
+    is_covered, topology = _covered(restricted, promise), restricted.topology
+    colours = [
+        colour if is_covered[index] else replace(colour, incomplete=True)
+        for index, colour in enumerate(topology.colours)
+    ]
+    if colours == list(topology.colours):
+        return restricted
+    topology = replace(topology, colours=colours)
+    return CheckContext(topology, restricted.overlay, restricted.ask, restricted.entries, restricted.needs)
+
+
+def _lost_after_failover(policy: CustomRule, covered: CheckContext, requirement: str) -> Iterator[Draft]:
+    """Report the first message that does not arrive once its clients have moved."""
+    if not covered.topology.takeover or not (lost := covered.causes.after_failover.lost).size:
+        return
+    colours, home_sources, home_dests, sources, dests = lost
+    witness, _ = covered.witness(covered.overlay.keys.pack(colours, dests, sources))
+    pairs = distinct(covered.overlay.keys.pair(home_sources, home_dests))
+    when = covered.when(int(colours.min()))
+    draft = Draft(
+        policy.code,
+        covered.topology.place,
+        phrase("does-not-arrive", source=witness.source, destination=witness.destination, when=when),
+        help="choose failover targets that can reach each other",
+        data={"promised": requirement, "after": "takeover"},
+        witness=witness,
+        affected=Affected(covered.topics_of(pairs), len(pairs)),
+        related=covered.colour_defined(witness),
+    )
+    yield _at_first_topic(policy, covered, draft, requirement)
 
 
 def _disconnections(

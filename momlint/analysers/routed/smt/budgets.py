@@ -173,10 +173,8 @@ class RouteScript:
     def configured(self) -> dict[int, dict[int, str]]:
         """Return the configured next hops of each broker, with the term that each applies."""
         model, dest = self._model, self.dest
-        if dest in model.hub_routed and model.is_edge[dest]:
-            routes = self._routes_to_edge()
-        else:
-            routes = self._routes_for(dest)
+        is_client = dest in model.hub_routed and model.is_edge[dest]
+        routes = self._routes_to_edge() if is_client else self._routes_for(dest)
         for broker in self.leaving:
             if model.follows_hubs(broker, dest) and model.is_edge[broker]:
                 routes[broker] = self._routes_of_edge(broker)

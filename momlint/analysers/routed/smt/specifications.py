@@ -22,6 +22,7 @@ from momlint.analysers.temporal.formula import (
 from momlint.base.rendering import template
 
 if TYPE_CHECKING:
+    from momlint.analysers.routed.forwarding_rules import ForwardingRules
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
@@ -44,7 +45,9 @@ def is_small(overlay: Overlay) -> bool:
     return overlay.n <= _MAX_BROKERS and overlay.colours * overlay.n**2 <= _MAX_HOPS
 
 
-def violation_script(overlay: Overlay, names: SpecVocabulary, moves: Moves, formula: Formula) -> str:
+def violation_script(
+    overlay: Overlay, names: SpecVocabulary, moves: Moves, rules: ForwardingRules, formula: Formula
+) -> str:
     """Return a script that is satisfiable exactly if a formula of the path model is false."""
     unrolling = _Unrolling(overlay)
     unrolling.add(formula)
@@ -55,8 +58,18 @@ def violation_script(overlay: Overlay, names: SpecVocabulary, moves: Moves, form
         width=max(counts.values()).bit_length(),
         topics=topics,
         successors=_successors(moves),
+        rules=rules,
+        next_hops=_next_hops(overlay),
         terms=unrolling.terms,
     )
+
+
+def _next_hops(overlay: Overlay) -> list[list[int]]:
+    """Return each broker with its neighbours."""
+    hops = [{broker} for broker in range(overlay.n)]
+    for tail, head in zip(overlay.arc_tail.tolist(), overlay.arc_head.tolist(), strict=True):
+        hops[tail].add(head)
+    return [sorted(brokers) for brokers in hops]
 
 
 def _successors(moves: Moves) -> list[dict[int, dict[tuple[int, ...], list[int]]]]:
@@ -87,7 +100,8 @@ class _Unrolling:
             case VariableIn(variable, values):
                 return self._term("in", *sorted(values), variables=(variable,))
             case Same(left, right):
-                return self._term("same", variables=(left, right))
+                suffixes = {"src": "_broker", "dest": "_broker"} if "loc" in (left, right) else {}
+                return self._term("same", variables=tuple(name + suffixes.get(name, "") for name in (left, right)))
             case BrokerUp(broker):
                 (colours,) = (~self._overlay.failed_broker[:, broker]).nonzero()
                 return self._term("in", *colours.tolist(), variables=("colour",))
@@ -96,7 +110,7 @@ class _Unrolling:
             case BooleanOperation(operator, first, second):
                 return self._term(_CONNECTIVES[operator], self.add(first), self.add(second))
             case TemporalOperation(operator, operand, meanwhile):
-                # A message has only one path, so the quantifiers `A` and `E` make no difference.
+                # The solver chooses one path, so the quantifiers `A` and `E` make no difference.
                 return self._temporal(operator[-1], operand, meanwhile)
         raise AssertionError(formula)
 

@@ -8,8 +8,8 @@ tracks client connections (broker….state, publisher….pub_bro…, subscriber�
 A formula's variables select its model. A formula with only broker states uses the failover model if the topology
 declares `takeover`. Both logics work on both models, except that the path model has no past-time operators.
 
-Start with `decide_spec` below. `ctl` checks the path model. `takeover` defines the failover model, `ltl` checks LTL on
-it, and `properties` builds its standard properties.
+Start with `decide_spec` below. `ctl` checks the path model on the overlay, and `alternatives` on all other paths.
+`takeover` defines the failover model, `ltl` checks LTL on it, and `properties` builds its standard properties.
 """
 
 from __future__ import annotations
@@ -17,13 +17,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal
 
 from momlint.analysers.temporal.reading import read_spec
-from momlint.analysers.temporal.result import SpecError, SpecResult, SpecUndecided
+from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecResult, SpecTrue, SpecUndecided
 from momlint.analysers.temporal.vocabulary import SpecVocabulary
 from momlint.base.clock import cpu_seconds
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
+    from momlint.analysers.routed.uplinks.walks import WalkSearch
 
 
 def decide_spec(
@@ -33,11 +34,13 @@ def decide_spec(
     logic: Literal["ctl", "ltl"],
     timeout: float | None = None,
     moves: Moves | None = None,
+    walks: WalkSearch | None = None,
 ) -> SpecResult:
     """Decide whether the specification `text` holds in every initial state of its model.
 
     `timeout` is in seconds, or None. Pass `moves` to reuse them across specifications. An invalid specification is
-    returned as a `SpecError`.
+    returned as a `SpecError`. Without `walks`, the path model has only the overlay's paths between brokers that keep
+    their clients.
     """
     from momlint.analysers.solving.limits import GaveUp
 
@@ -48,9 +51,14 @@ def decide_spec(
     formula, model = read
     try:
         if model == "overlay":
+            from momlint.analysers.routed.specs.alternatives import refute_alternatives
             from momlint.analysers.routed.specs.ctl import decide_walks
 
-            return decide_walks(overlay, names, formula, deadline, moves)
+            result = decide_walks(overlay, names, formula, deadline, moves, () if walks is None else walks.is_client)
+            if walks is None or not isinstance(result, SpecTrue):
+                return result
+            trace = refute_alternatives(walks, names, formula)
+            return result if trace is None else SpecFalse(trace)
         if logic == "ctl":
             from momlint.analysers.routed.specs.takeover import decide_ctl
 

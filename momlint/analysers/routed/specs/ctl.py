@@ -2,9 +2,9 @@
 
 `src`, `dest`, `colour` and `topic` are fixed, and `loc` moves.
 
-The model is the same as ``templates/overlay.smv.j2``. `loc` starts at `src` and follows the next hops. A message that
-arrives or is dropped stays in place. Every state has exactly one successor, so each temporal operator takes a few array
-passes with pointer doubling.
+`loc` starts at `src` and follows the overlay's next hops. A message that arrives or is dropped stays in place. Every
+state has exactly one successor, so each temporal operator takes a few array passes with pointer doubling. The module
+`alternatives` checks the other paths.
 
 The checker simplifies the formula for each destination and for each class of colours and sources that it cannot
 distinguish. Most specifications name their endpoints, which leaves one routing column. A column that colours share with
@@ -15,7 +15,7 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -24,6 +24,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.moves import Moves
 from momlint.analysers.routed.overlay.moves import moves as moves_of
+from momlint.analysers.routed.specs.lasso import ALIKE, Lasso, TracedMessage, trace_of
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.formula import (
     Atom,
@@ -41,8 +42,8 @@ from momlint.analysers.temporal.formula import (
 from momlint.analysers.temporal.result import SpecFalse, SpecResult, SpecTrace, SpecTrue
 from momlint.analysers.temporal.system import junction
 from momlint.base.clock import cpu_seconds
-from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
+from momlint.model.topology.takeover import ROLES, Role, targets_of
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -52,11 +53,6 @@ if TYPE_CHECKING:
 
 #: The maximum number of truth values in one array.
 _BLOCK = 1 << 22
-
-#: With only one path, the LTL, universal and existential operators are equivalent.
-_ALIKE = {"X": "EX", "AX": "EX", "F": "EF", "AF": "EF", "G": "EG", "AG": "EG", "U": "EU", "AU": "EU"}
-#: For each operator, the value of the left and of the right operand that decides the result by itself.
-_DECIDING_VALUES = {"&": (False, False), "|": (True, True), "->": (False, True)}
 
 
 class _Valuation(NamedTuple):
@@ -74,12 +70,15 @@ def decide_walks(
     formula: Formula,
     deadline: float | None = None,
     moves: Moves | None = None,
+    is_client: Sequence[bool] = (),
 ) -> SpecResult:
-    """Decide whether a formula holds in every initial state of the path model.
+    """Decide whether a formula holds on the overlay's paths.
+
+    This skips the messages whose clients fail over, and those between a broker that `is_client` of a hub and another.
 
     Raises `GaveUp` after `deadline`, a `cpu_seconds` value. `moves` may be precomputed.
     """
-    search = _Search(overlay, names, deadline, moves or moves_of(overlay))
+    search = _Search(overlay, names, deadline, moves or moves_of(overlay), is_client)
     first = search.first_failing(formula)
     if first is None:
         return SpecTrue()
@@ -93,19 +92,19 @@ def destinations_read(names: SpecVocabulary, formula: Formula) -> set[int]:
 
 def _by_destination(names: SpecVocabulary, formula: Formula) -> Iterator[tuple[int, Formula, Sequence[int]]]:
     """Yield each destination for which a formula may be false, the simplified formula, and the topics that go there."""
-    for by_topic, topics in _by_topic(names, formula):
+    for for_topic, topics in by_topic(names, formula):
         topics_to: dict[int, list[int]] = {}
         for topic in topics:
             dests = range(len(names.brokers)) if topic < 0 else names.topics[topic].subscribers
             for dest in dests:
                 topics_to.setdefault(dest, []).append(topic)
         for dest, carried in topics_to.items():
-            by_dest = fold(by_topic, partial(_with_dest, dest=dest))
+            by_dest = fold(for_topic, partial(_with_dest, dest=dest))
             if by_dest != TruthValue(value=True):
                 yield dest, by_dest, carried
 
 
-def _by_topic(names: SpecVocabulary, formula: Formula) -> Iterator[tuple[Formula, Sequence[int]]]:
+def by_topic(names: SpecVocabulary, formula: Formula) -> Iterator[tuple[Formula, Sequence[int]]]:
     """Group the topics that a formula treats alike, and yield the formula simplified for each group.
 
     The group is (-1,) if the formula mentions no topic.
@@ -129,12 +128,25 @@ def _with_dest(atom: Atom, dest: int) -> Atom:
 class _Search:
     """Finds the first initial state of the path model in which a formula is false."""
 
-    def __init__(self, overlay: Overlay, names: SpecVocabulary, deadline: float | None, moves: Moves) -> None:
+    def __init__(
+        self, overlay: Overlay, names: SpecVocabulary, deadline: float | None, moves: Moves, is_client: Sequence[bool]
+    ) -> None:
         self.n = overlay.n
         self.moves = moves
         self.names = names
         self.down = overlay.failed_broker
         self.deadline = deadline
+        self.is_client = np.array(is_client or [False] * overlay.n)
+        self.publishers_move, self.subscribers_move = (self._moving(role) for role in ROLES)
+        self._moves_publishers = np.asarray(self.publishers_move.any(axis=1))
+
+    def _moving(self, role: Role) -> NDArray[np.bool_]:
+        """Mark the brokers whose publishers or subscribers are at a failover target in each colour (bool[C, N])."""
+        moving = np.zeros_like(self.down)
+        for home in self.names.takeover:
+            targets = list(targets_of(self.names.takeover, home, role))
+            moving[:, home] = self.down[:, home] & ~self.down[:, targets].all(axis=1)
+        return moving
 
     # Choosing the initial states to check
 
@@ -143,6 +155,7 @@ class _Search:
         first: _Valuation | None = None
         for dest, by_dest, topics in _by_destination(self.names, formula):
             may_start = self._sources(topics)
+            may_start &= ~(self.is_client | self.is_client[dest]) | (np.arange(self.n) == dest)
             for folded, colours in self._colours(by_dest):
                 if folded == TruthValue(value=True):
                     continue
@@ -165,24 +178,8 @@ class _Search:
 
     def _colours(self, formula: Formula) -> Iterator[tuple[Formula, NDArray[np.int64]]]:
         """Group the colours that a formula treats alike, and yield the formula simplified for each group."""
-        if self.moves.colours == 1:
-            yield fold(formula, partial(self._with_colour, colour=0)), np.zeros(1, np.int64)
-            return
-        sets: list[frozenset[int]] = []
-        for atom in atoms(formula):
-            if isinstance(atom, VariableIn) and atom.variable == "colour":
-                sets.append(atom.values)
-            elif isinstance(atom, BrokerUp):
-                sets.append(frozenset(np.flatnonzero(self.down[:, atom.broker]).tolist()))
-        for members in _classes(self.moves.colours, sets):
-            folded = fold(formula, partial(self._with_colour, colour=members[0]))
-            yield folded, np.array(members)
-
-    def _with_colour(self, atom: Atom, colour: int) -> Atom:
-        """Substitute the colour, and the broker states that follow from it, into an atom."""
-        if isinstance(atom, BrokerUp):
-            return TruthValue(not self.down[colour, atom.broker])
-        return _known(atom, "colour", colour)
+        for members in colour_classes(formula, self.down):
+            yield fold(formula, partial(with_colour, down=self.down, colour=members[0])), np.array(members)
 
     # One destination, one class of colours
 
@@ -193,10 +190,10 @@ class _Search:
 
         The formula refers only to `src` and `loc`.
         """
-        n = self.n
+        n, colours = self.n, colours[~self.subscribers_move[colours, dest]]
         firsts = Keys(n).pack(colours, dest, 0)
         starts, ends = np.searchsorted(self.moves.key, firsts), np.searchsorted(self.moves.key, firsts + n)
-        differs = starts < ends
+        differs = (starts < ends) | self._moves_publishers[colours]
         # All colours without their own routing entries behave alike, so check only the first.
         is_checked = differs.copy()
         if not differs.all():
@@ -221,7 +218,7 @@ class _Search:
                 for row, which in enumerate(block.tolist()):
                     overrides = slice(starts[which], ends[which])
                     successor[row, self.moves.key[overrides] - firsts[which]] = self.moves.next[overrides]
-                holds = _Columns(successor).holds(folded)[:, starting]
+                holds = (_Columns(successor).holds(folded) | self.publishers_move[colours[block]])[:, starting]
                 failing = np.flatnonzero(~holds.all(axis=1))
                 if failing.size:
                     row = int(failing[0])
@@ -239,48 +236,31 @@ class _Search:
     def trace(self, formula: Formula, at: _Valuation) -> SpecTrace:
         """Return the part of the message's path that shows the formula to be false."""
         column = self.moves.column(at.colour, at.dest).tolist()
-        walk, position_of = [at.source], {at.source: 0}
-        while column[walk[-1]] not in position_of:
+        walk, visited = [at.source], set()
+        while walk[-1] not in visited:
+            visited.add(walk[-1])
             walk.append(column[walk[-1]])
-            position_of[walk[-1]] = len(walk) - 1
-        loop = position_of[column[walk[-1]]]
+        message = TracedMessage(at.source, at.dest, at.topic, at.source, at.dest)
+        folded = fold(fold(formula, message.known), partial(with_colour, down=self.down, colour=at.colour))
+        return trace_of(self.names, message, at.colour, Lasso.of(walk), folded)
 
-        def known(atom: Atom) -> Atom:
-            values: Mapping[str, int] = {"src": at.source, "dest": at.dest, "topic": at.topic}
-            if isinstance(atom, Same):
-                left, right = (None if variable == "loc" else values[variable] for variable in (atom.left, atom.right))
-                if left is not None and right is not None:
-                    return TruthValue(left == right)
-                other = left if left is not None else right
-                assert other is not None
-                return VariableIn("loc", frozenset({other}))
-            if isinstance(atom, VariableIn) and atom.variable in values:
-                return TruthValue(values[atom.variable] in atom.values)
-            return self._with_colour(atom, at.colour)
 
-        lasso = _Lasso(walk, loop)
-        folded = fold(formula, known)
-        if lasso.holds(folded, 0):
-            raise ReplayError("a refuted specification holds on its own counterexample")
-        needed = lasso.needed(folded, 0)
-        is_complete = needed >= len(walk)
-        shown = walk if is_complete else walk[: needed + 1]
-        names = self.names
-        frozen = {"src": names.brokers[at.source], "dest": names.brokers[at.dest]}
-        if names.colours:
-            frozen["colour"] = names.colours[at.colour]
-        if at.topic >= 0:
-            frozen["topic"] = names.topics[at.topic].name
-        closing = (walk[loop],) if is_complete and loop < len(walk) - 1 else ()
-        return SpecTrace(
-            states=tuple({**frozen, "loc": names.brokers[loc]} for loc in shown),
-            loop=loop if is_complete else None,
-            colour=at.colour if names.colours else None,
-            source=at.source,
-            dest=at.dest,
-            topic=at.topic if at.topic >= 0 else None,
-            walk=(*shown, *closing),
-        )
+def colour_classes(formula: Formula, down: NDArray[np.bool_]) -> list[list[int]]:
+    """Group the colours that a formula treats alike. `down` (bool[C, N]) marks the failed brokers."""
+    sets: list[frozenset[int]] = []
+    for atom in atoms(formula):
+        if isinstance(atom, VariableIn) and atom.variable == "colour":
+            sets.append(atom.values)
+        elif isinstance(atom, BrokerUp):
+            sets.append(frozenset(np.flatnonzero(down[:, atom.broker]).tolist()))
+    return _classes(len(down), sets)
+
+
+def with_colour(atom: Atom, down: NDArray[np.bool_], colour: int) -> Atom:
+    """Substitute the colour, and the broker states that follow from it, into an atom."""
+    if isinstance(atom, BrokerUp):
+        return TruthValue(not down[colour, atom.broker])
+    return _known(atom, "colour", colour)
 
 
 def _known(atom: Atom, variable: str, value: int) -> Atom:
@@ -340,7 +320,7 @@ class _Columns:
             case BooleanOperation(operator, left, right):
                 return junction(operator, self._eval(left), self._eval(right))
             case TemporalOperation(operator, operand, left):
-                return self._path(_ALIKE.get(operator, operator), operand, left)
+                return self._path(ALIKE.get(operator, operator), operand, left)
         raise AssertionError(formula)
 
     def _path(self, operator: str, operand: Formula, left: Formula | None) -> NDArray[np.bool_]:
@@ -367,125 +347,3 @@ class _Columns:
             if passing is not None:
                 passing = passing & passing[jump]
         return reached
-
-
-class _Lasso:
-    """An evaluator of formulas on one path that loops back to position `loop`.
-
-    It is independent of `_Columns`, so building a trace also cross-checks the verdict.
-    """
-
-    def __init__(self, walk: Sequence[int], loop: int) -> None:
-        self.walk = walk
-        self.loop = loop
-        self.memo: dict[tuple[int, int], bool] = {}
-        self.steps: dict[tuple[int, int], int] = {}
-        self.kept: list[Formula] = []
-
-    def place(self, index: int) -> int:
-        """Return the position on the path after `index` steps, going round the loop as needed."""
-        length = len(self.walk)
-        return index if index < length else self.loop + (index - self.loop) % (length - self.loop)
-
-    def holds(self, formula: Formula, index: int) -> bool:
-        """Return whether the formula holds after `index` steps."""
-        key = (id(formula), self.place(index))
-        if key not in self.memo:
-            self.kept.append(formula)  # Keep a reference so that the id is not reused.
-            self.memo[key] = self._holds(formula, self.place(index))
-        return self.memo[key]
-
-    def _ahead(self, index: int) -> range:
-        return range(index, index + len(self.walk))
-
-    def _holds(self, formula: Formula, i: int) -> bool:
-        """Evaluate a formula after `i` steps, for `holds` to cache. ``EU`` is "until", and ``V`` is "release"."""
-        match formula:
-            case TruthValue(value):
-                return value
-            case VariableIn("loc", values):
-                return self.walk[i] in values
-            case Not(operand):
-                return not self.holds(operand, i)
-            case BooleanOperation(operator, left, right):
-                left_holds, right_holds = self.holds(left, i), self.holds(right, i)
-                return {
-                    "&": left_holds and right_holds,
-                    "|": left_holds or right_holds,
-                    "xor": left_holds != right_holds,
-                    "xnor": left_holds == right_holds,
-                    "->": not left_holds or right_holds,
-                }[operator]
-            case TemporalOperation(operator, operand, left):
-                match _ALIKE.get(operator, operator):
-                    case "EX":
-                        return self.holds(operand, i + 1)
-                    case "EF":
-                        return any(self.holds(operand, j) for j in self._ahead(i))
-                    case "EG":
-                        return all(self.holds(operand, j) for j in self._ahead(i))
-                    case "EU":
-                        assert left is not None
-                        for j in self._ahead(i):
-                            if self.holds(operand, j):
-                                return True
-                            if not self.holds(left, j):
-                                return False
-                        return False
-                    case "V":
-                        assert left is not None
-                        for j in self._ahead(i):
-                            if not self.holds(operand, j):
-                                return False
-                            if self.holds(left, j):
-                                return True
-                        return True
-        raise AssertionError(formula)
-
-    def needed(self, formula: Formula, i: int) -> int:
-        """Return how far a message's path must be followed to evaluate a formula at step `i`.
-
-        A result of at least the path's length means that the whole path is needed.
-        """
-        key = (id(formula), i)
-        if key not in self.steps:
-            self.kept.append(formula)
-            self.steps[key] = self._needed(formula, i)
-        return self.steps[key]
-
-    def _needed(self, formula: Formula, i: int) -> int:
-        """Return the last step that the value of a formula at step `i` depends on, for `needed` to cache.
-
-        If one operand decides a Boolean operation, only that operand counts. A temporal operator that no step decides
-        needs the whole path.
-        """
-        match formula:
-            case Not(operand):
-                return self.needed(operand, i)
-            case BooleanOperation(operator, left, right):
-                left_holds, right_holds = self.holds(left, i), self.holds(right, i)
-                first, second = self.needed(left, i), self.needed(right, i)
-                if operator in _DECIDING_VALUES:
-                    left_decides, right_decides = _DECIDING_VALUES[operator]
-                    enough = []
-                    if left_holds == left_decides:
-                        enough.append(first)
-                    if right_holds == right_decides:
-                        enough.append(second)
-                    if enough:
-                        return min(enough)
-                return max(first, second)
-            case TemporalOperation(operator, operand, left):
-                kind = _ALIKE.get(operator, operator)
-                if kind == "EX":
-                    return self.needed(operand, i + 1)
-                # Find the first position at which either operand decides the formula.
-                wanted = kind in ("EF", "EU")
-                for j in self._ahead(i):
-                    if self.holds(operand, j) == wanted:
-                        before = [] if left is None else [self.needed(left, k) for k in range(i, j)]
-                        return max([*before, self.needed(operand, j)])
-                    if left is not None and self.holds(left, j) != wanted:
-                        return max([*(self.needed(operand, k) for k in range(i, j + 1)), self.needed(left, j)])
-                return 2 * len(self.walk) + i
-        return i

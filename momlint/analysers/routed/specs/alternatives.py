@@ -1,0 +1,170 @@
+"""Check a formula on the paths that the overlay lacks: those after a failover, over an uplink or after another tie.
+
+A formula must hold on each such path by itself. Paths can be exponentially many, but few differ for one formula. The
+search therefore works back from the destination. At each broker, it keeps one onward path for each combination of
+truth values of the formula's parts.
+
+`src` and `dest` stay the homes of the clients. Compared with `loc`, they stand for the brokers that serve them. A
+*colour* is a failure scenario, and a set of colours is a bit mask.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from graphlib import CycleError, TopologicalSorter
+from typing import TYPE_CHECKING
+
+from momlint.analysers.routed.specs.ctl import by_topic, colour_classes, with_colour
+from momlint.analysers.routed.specs.lasso import Lasso, TracedMessage, trace_of
+from momlint.analysers.routed.uplinks.walks import RouteEnd, RouteGroup, WalkSearch, brokers_of
+from momlint.analysers.temporal.formula import TRUE, Atom, Formula, VariableIn, atoms, fold, operators, subformulas
+from momlint.base.errors import ReplayError
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.budgets.longest import Choices
+    from momlint.analysers.temporal.result import SpecTrace
+    from momlint.analysers.temporal.vocabulary import SpecVocabulary
+
+
+def refute_alternatives(search: WalkSearch, names: SpecVocabulary, formula: Formula) -> SpecTrace | None:
+    """Return a counterexample, if the formula holds in the overlay but not on all paths. Prefer one without a tie."""
+    after_tie = None
+    for trace in _Alternatives(search, names, formula).counterexamples():
+        if not trace.needs_tie:
+            return trace
+        after_tie = after_tie or trace
+    return after_tie
+
+
+class _Alternatives:
+    def __init__(self, search: WalkSearch, names: SpecVocabulary, formula: Formula) -> None:
+        self._search, self._names, self._formula = search, names, formula
+        self._down = search.model.overlay.failed_broker
+        self._named_sets = []
+        for atom in atoms(formula):
+            if isinstance(atom, VariableIn) and atom.variable in ("src", "dest", "loc"):
+                self._named_sets.append(atom.values)
+        classes = colour_classes(formula, self._down)
+        self._colour_classes = [(members[0], sum(1 << colour for colour in members)) for members in classes]
+        self._may_tie = search.model.computes_routes and self._tells_paths_apart()
+
+    def _tells_paths_apart(self) -> bool:
+        """Return whether a tie can change the formula. It cannot if all paths arrive and the formula sees no more."""
+        model = self._search.model
+        names_a_place = any(isinstance(atom, VariableIn) and atom.variable == "loc" for atom in atoms(self._formula))
+        counts_hops = any(operator.endswith("X") for operator in operators(self._formula))
+        is_configured = any(map(model.leaves_shortest_paths, range(len(model.hops))))
+        return names_a_place or is_configured or (counts_hops and model.may_tie("hops"))
+
+    def counterexamples(self) -> Iterator[SpecTrace]:
+        """Yield a counterexample for each group of routes and colours that has one."""
+        search, names = self._search, self._names
+        if not (self._may_tie or names.takeover or any(search.is_client)):
+            return
+        for for_topic, topics in by_topic(names, self._formula):
+            for topic, publishers, subscribers in self._demands(for_topic, topics):
+                for group in search.route_groups(publishers, subscribers, self._trait, with_failed_ends=True):
+                    if self._may_tie or not search.is_in_overlay(group):
+                        yield from self._of_group(for_topic, topic, group)
+
+    def _demands(self, formula: Formula, topics: Sequence[int]) -> Iterator[tuple[int, list[int], list[int]]]:
+        """Yield each topic with distinct ends, and the publishers and subscribers for which a formula may be false."""
+        brokers = tuple(range(len(self._names.brokers)))
+        first_topics: dict[tuple[tuple[int, ...], tuple[int, ...]], int] = {}
+        for topic in topics:
+            first_topics.setdefault((brokers, brokers) if topic < 0 else self._names.topics[topic][1:], topic)
+        for (publishers, subscribers), topic in first_topics.items():
+            yield topic, _open(formula, "src", publishers), _open(formula, "dest", subscribers)
+
+    def _trait(self, broker: int) -> tuple[bool, ...]:
+        return tuple(broker in values for values in self._named_sets)
+
+    def _of_group(self, formula: Formula, topic: int, group: RouteGroup) -> Iterator[SpecTrace]:
+        for_route = fold(formula, self._message(topic, group.first, group.last).known)
+        if for_route == TRUE:
+            return
+        for colour, members in self._colour_classes:
+            if not (colours := members & group.colours):
+                continue
+            folded = fold(for_route, partial(with_colour, down=self._down, colour=colour))
+            if folded == TRUE:
+                continue
+            for part, choices in self._search.walks(group.first, group.last, colours):
+                if _violating_path(folded, choices) is not None and (example := group.example(part)) is not None:
+                    yield self._trace(topic, *example)
+
+    def _message(self, topic: int, first: RouteEnd, last: RouteEnd) -> TracedMessage:
+        return TracedMessage(first.home, last.home, topic, first.server, last.server)
+
+    def _trace(self, topic: int, first: RouteEnd, last: RouteEnd, colour: int) -> SpecTrace:
+        message = self._message(topic, first, last)
+        folded = fold(fold(self._formula, message.known), partial(with_colour, down=self._down, colour=colour))
+        choices = self._search.walk(first, last, colour)
+        path = _violating_path(folded, choices)
+        if path is None:
+            raise ReplayError("a specification holds on one of the routes that share its counterexample")
+        return replace(
+            trace_of(self._names, message, colour, Lasso.of(path), folded),
+            is_alternative=True,
+            needs_tie=path != brokers_of(choices.source, choices.own_path()),
+            uplinks=self._search.describe_uplinks(first, last, path),
+        )
+
+
+def _open(formula: Formula, variable: str, brokers: Sequence[int]) -> list[int]:
+    """Return the brokers for which a formula is not simply true if a variable has that value."""
+
+    def known(atom: Atom, broker: int) -> Atom:
+        if isinstance(atom, VariableIn) and atom.variable == variable:
+            return replace(TRUE, value=broker in atom.values)
+        return atom
+
+    return [broker for broker in brokers if fold(formula, partial(known, broker=broker)) != TRUE]
+
+
+def _violating_path(formula: Formula, choices: Choices) -> tuple[int, ...] | None:
+    """Return the brokers of a path on which a formula about `loc` is false. Prefer the path of the overlay."""
+    own = brokers_of(choices.source, choices.own_path())
+    if not Lasso.of(own).holds(formula, 0):
+        return own
+    next_hops = {broker: choices.next_hops(broker) for broker in choices.steps}
+    if all(len(hops) == 1 for hops in next_hops.values()):
+        return None
+    try:
+        paths = _distinct_paths(formula, next_hops)[choices.source]
+    except CycleError:
+        paths = _all_paths(next_hops, choices.source)
+    return next((path for path in paths if not Lasso.of(path).holds(formula, 0)), None)
+
+
+def _distinct_paths(formula: Formula, next_hops: dict[int, list[int]]) -> dict[int, Iterator[tuple[int, ...]]]:
+    """Return enough paths from each broker to stand for all. Raise `CycleError` if a message can loop."""
+    parts = list(subformulas(formula))
+    onward = {broker: [hop for hop in hops if hop != broker] for broker, hops in next_hops.items()}
+    paths: dict[int, list[tuple[int, ...]]] = {}
+    for broker in TopologicalSorter(onward).static_order():
+        candidates = [(broker, *path) for hop in onward[broker] for path in paths[hop]]
+        if broker in next_hops[broker]:
+            candidates.append((broker,))
+        by_values: dict[tuple[bool, ...], tuple[int, ...]] = {}
+        for path in candidates:
+            lasso = Lasso.of(path)
+            by_values.setdefault(tuple(lasso.holds(part, 0) for part in parts), path)
+        paths[broker] = list(by_values.values())
+    return {broker: iter(distinct) for broker, distinct in paths.items()}
+
+
+def _all_paths(next_hops: dict[int, list[int]], source: int) -> Iterator[tuple[int, ...]]:
+    """Yield each path from a broker. A broker breaks a tie in the same way if the message returns to it."""
+    waiting: list[tuple[int, ...]] = [(source,)]
+    while waiting:
+        path = waiting.pop()
+        for hop in next_hops[path[-1]]:
+            if hop == path[-1]:
+                yield path
+            elif hop in path:
+                yield (*path, hop)
+            else:
+                waiting.append((*path, hop))
