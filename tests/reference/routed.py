@@ -271,11 +271,13 @@ class RoutedNetwork:
             if dest in self.edges and any((arc.tail, arc.head) == (broker, dest) for arc in self.working(failed)):
                 return [dest]
             return [arc.head for arc in self.uplinks(failed, broker, "publishers") if arc not in closed]
+        hubs = [arc.tail for arc in self.uplinks(failed, dest, "subscribers") if arc not in closed]
+        if not hubs:
+            return []  # No hub knows an edge that has no working uplink.
         # A static row that names the edge still applies. A default row does not name it.
         named = [] if self.recovery else self.configured_hops(colour, broker, dest, with_default=False)
         if hops := self._hops_in_force(scenario, broker, named, closed):
             return hops
-        hubs = [arc.tail for arc in self.uplinks(failed, dest, "subscribers") if arc not in closed]
         if broker in hubs:
             return [dest]
         hops = [hop for hub in hubs for hop in self.next_hops(scenario, broker, hub)]

@@ -20,7 +20,7 @@ def first_hops(network, scenario):
 def first_path(network, scenario, route):
     """Return the path that momlint follows for a route, or None if an end has no broker."""
     ends = network.servers(scenario.failed, route)
-    return None if None in ends else network.paths(scenario, *ends)[0]
+    return None if None in ends else network.first_paths(scenario, *ends)[0]
 
 
 def lost_routes(network):

@@ -116,7 +116,25 @@ def no_silent_doubt(rng, topology, report):
         yield f"{report.verdict.status} without a finding"
 
 
-LAWS = more_never_helps, irrelevance, size, no_silent_doubt
+def spelling(rng, topology, report):
+    """Yield the results that change if some publishers of an entry move to an entry of their own."""
+    complete = [name for name, entry in topology.get("topics", {}).items() if all(role in entry for role in ROLES)]
+    if not complete:
+        return
+    changed, name = deepcopy(topology), rng.choice(complete)
+    entry = changed["topics"][name]
+    kept = rng.randrange(len(entry["publishers"]))
+    changed["topics"]["moved"] = {"topic": entry.get("topic", name), "publishers": entry["publishers"][kept:]}
+    entry["publishers"] = entry["publishers"][:kept]
+    if not kept:
+        del entry["publishers"]
+    other = checked(changed)
+    before, after = results_of(report), results_of(other)
+    if report.verdict.status != other.verdict.status or not before.items() <= after.items():
+        yield f"{report.verdict.status} and {before} become {other.verdict.status} and {after}"
+
+
+LAWS = spelling, more_never_helps, irrelevance, size, no_silent_doubt
 
 
 def broken_laws(seed):

@@ -6,10 +6,11 @@ python -m tests.reference.routed_series --count 0 --log FILE    # sums up an ear
 """
 
 import argparse
+import io
 import json
 import sys
 from collections import Counter
-from contextlib import nullcontext
+from contextlib import nullcontext, redirect_stderr, redirect_stdout
 from itertools import combinations
 from pathlib import Path
 from random import Random
@@ -18,8 +19,10 @@ from typing import NamedTuple
 import yaml
 
 import momlint
+from momlint.cli import main
 from tests.reference.routed import REFUTING, RoutedNetwork, Scenario
 from tests.reference.routed_generator import FEATURES, exposed_topology, features_of, random_topology
+from tests.support.commands import Ran
 from tests.support.reductions import forced_reductions
 
 #: These rules doubt a file for how it is written, and say nothing about its messages.
@@ -46,6 +49,14 @@ def checked(topology, engine="graph", *, is_reduced=False):
         return momlint.check_text(text_of(topology), "topology.yaml", engine=engine)
 
 
+def command(*arguments):
+    """Run momlint in this process, and return its exit code and its output."""
+    out, err = (io.TextIOWrapper(io.BytesIO(), encoding="utf-8", write_through=True) for _ in range(2))
+    with redirect_stdout(out), redirect_stderr(err):
+        code = main([*map(str, arguments)])
+    return Ran(code, *(stream.buffer.getvalue().decode() for stream in (out, err)))
+
+
 def results_of(report):
     """Return ``holds``, ``fails``, ``doubted`` or ``undecided`` for each entry of `topics`."""
     results = {}
@@ -69,13 +80,13 @@ def expected_result(faults):
     return "doubted" if faults else "holds"
 
 
-def differences(topology, report):
+def differences(topology, report, *, has_false_spec=False):
     """Return what a report gets wrong."""
     network = RoutedNetwork(topology)
     faults = network.faults()
     return [
         *_wrong_results(network, faults, report),
-        *_wrong_status(network, faults, report),
+        *_wrong_status(network, faults | ({None: {"spec"}} if has_false_spec else {}), report),
         *_wrong_rules(network, faults, report),
         *_wrong_witnesses(network, report),
         *_needed_items(topology, faults, report),

@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from tests.analysers.routed.engines.nusmv import nusmv
+from tests.reference import routed_exports, routed_plans
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_laws import broken_laws
@@ -35,6 +36,19 @@ def test_nusmv_agrees_with_the_reference(seed):
 @pytest.mark.parametrize("seed", range(2000 if ALL else 12))
 def test_the_laws_hold(seed):
     assert broken_laws(seed).wrong == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(500 if ALL else 8))
+def test_the_solvers_agree_on_the_exports(seed):
+    nusmv()
+    assert routed_exports.compare(seed).wrong == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(500 if ALL else 6))
+def test_a_planned_file_stays_proved(seed):
+    assert routed_plans.compare(seed).wrong == []
 
 
 def test_a_colour_for_normal_operation_does_not_make_fixed_routes_need_further_colours():

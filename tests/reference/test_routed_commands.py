@@ -19,7 +19,7 @@ from momlint.tools.view.gathering import gather
 from momlint.tools.view.showing import faults_in
 from tests.reference.routed import NORMAL, REFUTING, RoutedNetwork, Scenario
 from tests.reference.routed_generator import edited, elements_of, sound_topology
-from tests.reference.routed_series import is_beyond_check, text_of
+from tests.reference.routed_series import text_of
 from tests.support.budget import ALL
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]
@@ -30,14 +30,11 @@ VIOLATED = ("late", "lost")
 
 def versions(rng):
     """Write a sound topology and an edited one. Return both, and their meanings."""
-    while True:
-        old = sound_topology(rng, topics=True)
-        new = edited(rng, old)
-        networks = RoutedNetwork(old), RoutedNetwork(new)
-        if not any(map(is_beyond_check, networks)):
-            Path("old.yaml").write_text(text_of(old))
-            Path("new.yaml").write_text(text_of(new))
-            return old, new, *networks
+    old = sound_topology(rng, topics=True)
+    new = edited(rng, old)
+    Path("old.yaml").write_text(text_of(old))
+    Path("new.yaml").write_text(text_of(new))
+    return old, new, RoutedNetwork(old), RoutedNetwork(new)
 
 
 def status(network, scenario, route):
@@ -72,7 +69,7 @@ def assert_trace_and_why_agree(run, topology, network, rng):
     for name in sorted(scenario.failed) if scenario.colour is None else ():
         options += ["--fail", name]
     trace = json.loads(run("trace", "new.yaml", *options).out)
-    why = json.loads(run("why", "new.yaml", *options, "--engine", "graph").out)
+    why = json.loads(run("why", "new.yaml", *options, "--engine", rng.choice(["auto", "graph"])).out)
     assert trace["arrives"] == why["arrives"] == (kind in ("holds", "late"))
     assert why["holds"] == (statuses == {"holds"})
     assert why.get("exempt", False) == (kind == "exempt")
@@ -133,11 +130,15 @@ def assert_view_agrees(network):
 
 
 def assert_export_agrees(run, network):
-    """A solver finds a model of the exported queries only for a faulty topology, unless the script warns."""
+    """A solver finds a model of the exported queries only for a faulty topology."""
     context, script = z3.Context(), run("render", "new.yaml", "--to", "smt2").out
     answers = set(z3.Z3_eval_smtlib2_string(context.ref(), script).split())
     assert answers <= {"sat", "unsat"}
-    assert "sat" not in answers or "or an end is unprotected" in script or not network.is_sound()
+    assert "sat" not in answers or not network.is_sound()
+
+
+def arrives(network, scenario, ends):
+    return all(path.end == "arrived" for path in network.first_paths(scenario, *ends))
 
 
 def assert_fix_breaks_nothing(network, *, safe):
@@ -152,7 +153,7 @@ def assert_fix_breaks_nothing(network, *, safe):
         for route in network.routes():
             assert status(network, scenario, route) != "holds" or status(fixed, after, route) == "holds"
         for ends in permutations(network.brokers, 2) if scenario.colour or scenario == NORMAL else ():
-            assert network.paths(scenario, *ends)[0].end != "arrived" or fixed.paths(after, *ends)[0].end == "arrived"
+            assert not arrives(network, scenario, ends) or arrives(fixed, after, ends)
     left = [(finding.code, finding.data) for finding in result.left if finding.data]
     assert result.gone
     assert not [finding for finding in result.gone if (finding.code, finding.data) in left]

@@ -1,24 +1,74 @@
-"""Prepare a routed topology for ``momlint render``: its budgets, and the failures under which they must hold."""
+"""Prepare a routed topology for ``momlint render``: its routes and budgets, and the failures that they survive.
+
+A *colour* is a failure scenario.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
+from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.graph.engine import GraphEngine
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.recovery.colours import FailedElements, groups_of, name_of_failure, tolerated
 from momlint.analysers.routed.recovery.implied import implied_failures
 from momlint.model.topology.resolved import Colour, Topology
-from momlint.model.topology.takeover import split_brokers
+from momlint.model.topology.takeover import ROLES, split_brokers, targets_of
 
 #: The most tolerated failures that get a colour in the delivery part of an SMT-LIB script.
 MAX_EXPORTED = 2_000
+
+
+class ExemptColours(NamedTuple):
+    """The colours in which a route need not deliver.
+
+    `unserved` holds those in which the publishers, and then the subscribers, of each broker have no working broker.
+    `cut_off` holds those in which ``failures.unprotected`` exempts a pair of homes.
+    """
+
+    unserved: tuple[Sequence[Sequence[int]], Sequence[Sequence[int]]]
+    cut_off: Mapping[tuple[int, int], Sequence[int]]
+
+    @classmethod
+    def of_failed_ends(cls, overlay: Overlay) -> ExemptColours:
+        """Return the exemptions of a topology without ``takeover`` and ``unprotected``."""
+        down = [np.flatnonzero(failed).tolist() for failed in overlay.failed_broker.T]
+        return cls((down, down), {})
+
+    @classmethod
+    def of_topology(cls, topology: Topology, overlay: Overlay) -> ExemptColours:
+        """Return the exemptions of the overlay's required pairs."""
+        unserved: dict[str, list[list[int]]] = {role: [] for role in ROLES}
+        for role in ROLES:
+            for home in range(overlay.n):
+                servers = [home, *targets_of(topology.takeover, home, role)]
+                unserved[role].append(np.flatnonzero(overlay.failed_broker[:, servers].all(axis=1)).tolist())
+        routes = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
+        cut_off: dict[tuple[int, int], list[int]] = {}
+        for colour in range(overlay.colours):
+            for route in routes[unprotected_cuts(topology, overlay, colour, routes).exempt].tolist():
+                cut_off.setdefault(overlay.keys.split_pair(route), []).append(colour)
+        return cls((unserved["publishers"], unserved["subscribers"]), cut_off)
+
+    def of(self, source: int, dest: int) -> tuple[int, ...]:
+        """Return the exempt colours of one route, ascending."""
+        return tuple(
+            sorted({*self.unserved[0][source], *self.unserved[1][dest], *self.cut_off.get((source, dest), ())})
+        )
+
+    def by_end(self) -> Iterator[tuple[str, int, Sequence[int]]]:
+        """Yield ``src`` or ``dest`` with each broker whose clients are unserved in some colours."""
+        for variable, colours_of in zip(("src", "dest"), self.unserved, strict=True):
+            yield from ((variable, broker, colours) for broker, colours in enumerate(colours_of) if colours)
 
 
 def with_budget_failures(topology: Topology) -> Topology:
@@ -56,11 +106,32 @@ def has_tolerated_colours(topology: Topology) -> bool:
     return all(failure in declared for failure in failures if any(failure))
 
 
-def has_cut_route(overlay: Overlay) -> bool:
+def has_cut_route(topology: Topology, overlay: Overlay) -> bool:
     """Return whether some colour leaves no path between two working brokers that need one."""
-    colours = np.arange(overlay.colours, dtype=np.int32)
-    query = RoutingQuery("connected", overlay.pair_source, overlay.pair_dest, colours)
-    return isinstance(GraphEngine().decide(overlay, query), Refuted)
+    queries = (replace(query, kind="connected") for query in unmoved_routes(topology, overlay))
+    return any(isinstance(GraphEngine().decide(overlay, query), Refuted) for query in queries)
+
+
+def with_split_routes(topology: Topology, overlay: Overlay) -> Overlay:
+    """Return an overlay that also requires the routes within one broker which ``takeover`` can separate."""
+    split = split_brokers(topology.takeover)
+    if not split:
+        return overlay
+    if topology.topics:
+        pairs = Needs.of(overlay.n, topology.topics, split).pairs
+    else:
+        within = overlay.keys.pair(np.array(split), np.array(split))
+        pairs = np.union1d(overlay.keys.pair(overlay.pair_source, overlay.pair_dest), within)
+    sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(pairs))
+    return replace(overlay, pair_source=sources, pair_dest=dests)
+
+
+def ties_matter(model: BudgetModel) -> bool:
+    """Return whether the choice between equally short paths can decide a specification, delivery or ``max_hops``."""
+    topology = model.topology
+    may_lose = topology.protocol == "shortest-path" and (topology.table_rows or not topology.heals)
+    has_hop_budget = any(topic.max_hops is not None for topic in topology.topics)
+    return model.computes_routes and bool(topology.specs or may_lose or (has_hop_budget and model.may_tie("hops")))
 
 
 def hop_budgets(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
@@ -69,28 +140,52 @@ def hop_budgets(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
     colours = np.arange(overlay.colours, dtype=np.int32)
     queries = []
     for bound in sorted(bound for bound in bounds if bound < overlay.n - 1):
-        needs = Needs.of(overlay.n, [topic for topic in topology.topics if topic.max_hops == bound])
+        needs = Needs.of(
+            overlay.n, [topic for topic in topology.topics if topic.max_hops == bound], split_brokers(topology.takeover)
+        )
         sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(needs.pairs))
         queries.append(RoutingQuery("arrive-within", sources, dests, colours, bound))
     return queries
+
+
+def unmoved_routes(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
+    """Return delivery queries for the required pairs. Each omits those that ``unprotected`` exempts."""
+    routes = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
+    required = {}
+    for colour in range(overlay.colours):
+        is_exempt = unprotected_cuts(topology, overlay, colour, routes).exempt
+        required[colour] = routes[~is_exempt] if is_exempt.any() else routes
+    return _queries(overlay, required)
 
 
 def moved_routes(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
     """Return delivery queries for the routes that ``takeover`` moves, each with the colours in which it does so."""
     if not topology.takeover:
         return []
-    needs = Needs.of(overlay.n, topology.topics, split_brokers(topology.takeover))
-    pairs = needs.pairs if topology.topics else np.arange(overlay.keys.cells)
-    source, dest = (ends.astype(np.int32) for ends in overlay.keys.split_pair(pairs))
-    colour, pair = failed_ends(overlay, source, dest)
-    moved_source, moved_dest = placed_ends(overlay, colour, source[pair], dest[pair], topology.takeover)
+    required = with_split_routes(topology, overlay)
+    source, dest = required.pair_source, required.pair_dest
+    colours, pair = failed_ends(overlay, source, dest)
+    moved_source, moved_dest = placed_ends(overlay, colours, source[pair], dest[pair], topology.takeover)
     is_served = (moved_source >= 0) & (moved_dest >= 0) & (moved_source != moved_dest)
-    colour, moved = colour[is_served], overlay.keys.pair(moved_source[is_served], moved_dest[is_served])
-    colours_of: dict[tuple[int, ...], list[int]] = {}
-    for index in np.unique(colour).tolist():
-        colours_of.setdefault(tuple(np.unique(moved[colour == index]).tolist()), []).append(index)
+    homes, moved = overlay.keys.pair(source[pair], dest[pair]), overlay.keys.pair(moved_source, moved_dest)
+    routes = {}
+    for colour in np.unique(colours[is_served]).tolist():
+        chosen = is_served & (colours == colour)
+        routes[colour] = np.unique(moved[chosen][~unprotected_cuts(topology, overlay, colour, homes[chosen]).exempt])
+    return [query for query in _queries(overlay, routes) if query.sources.size]
+
+
+def _queries(overlay: Overlay, routes_of: Mapping[int, NDArray[np.int64]]) -> list[RoutingQuery]:
+    """Return one delivery query for all colours that require the same packed pairs."""
+    groups: list[tuple[NDArray[np.int64], list[int]]] = []
+    for colour, routes in routes_of.items():
+        colours = next((colours for known, colours in groups if known is routes or np.array_equal(known, routes)), None)
+        if colours is None:
+            groups.append((routes, [colour]))
+        else:
+            colours.append(colour)
     queries = []
-    for moved_pairs, colours in colours_of.items():
-        sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(np.array(moved_pairs)))
+    for routes, colours in groups:
+        sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(routes))
         queries.append(RoutingQuery("arrive", sources, dests, np.array(colours, np.int32)))
     return queries

@@ -6,10 +6,11 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.routed.overlay.following import live_arc
-from momlint.analysers.routed.overlay.form import NO_HOP
+from momlint.analysers.routed.overlay.following import live_arc, walk
+from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
 from momlint.base.phrasing import counted, joined
 from momlint.model.topology.takeover import ROLES, server_of
 
@@ -46,6 +47,15 @@ def served_ends(topology: Topology, overlay: Overlay, colour: int, source: int, 
         if server is not None and server != home:
             moves.append(ClientMove(home, server, topology.takeover[home].noun(role)))
     return ServedEnds(ends[0], ends[1], tuple(dict.fromkeys(moves)))
+
+
+def followed_path(topology: Topology, overlay: Overlay, colour: int, source: int, dest: int) -> MessagePath:
+    """Follow a message. If a failure replaces the tables, a computed next hop that equals a row does not name it."""
+    path = walk(overlay, colour, source, dest)
+    has_failure = overlay.failed_link[colour].any() or overlay.failed_broker[colour].any()
+    if has_failure and topology.protocol == "tables" and topology.heals and topology.recovery_rows is None:
+        return replace(path, rows=(NO_ROW,) * len(path.rows))
+    return path
 
 
 def describe_moves(topology: Topology, moves: Sequence[ClientMove]) -> list[str]:

@@ -42,7 +42,10 @@ def end_instances(ends: FailoverClients, symbols: Constants, topics: Sequence[st
 
 
 class FormulaWriter:
-    """A formula printer that uses the identifiers of one model. `filters` names the condition of each topic filter."""
+    """A formula printer that uses the identifiers of one model. `filters` names the condition of each topic filter.
+
+    `beside_loc` names the variables that stand for `src` and `dest` in a comparison with `loc`.
+    """
 
     def __init__(
         self,
@@ -52,7 +55,9 @@ class FormulaWriter:
         end_names: Sequence[str] = (),
         topics: Sequence[str] = (),
         filters: Mapping[str, str] | None = None,
+        beside_loc: Mapping[str, str] | None = None,
     ) -> None:
+        self.beside_loc = beside_loc or {}
         self.filters = filters or {}
         self.symbols = symbols
         self.brokers = brokers
@@ -71,7 +76,8 @@ class FormulaWriter:
                 )
                 return one_of(variable, [names[number] for number in sorted(values)]) if values else "FALSE"
             case Same(left, right):
-                return f"{left} = {right}"
+                renamed = self.beside_loc if "loc" in (left, right) else {}
+                return f"{renamed.get(left, left)} = {renamed.get(right, right)}"
             case TopicMatches(text):
                 return self.filters[text]
             case BrokerUp(broker):

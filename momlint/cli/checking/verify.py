@@ -179,9 +179,7 @@ def _sentence(accepted: VerifiedRecord) -> str:
                 f"with ties broken by the smallest next hop{_destinations_phrase(shown.smallest, shown.brokers)}"
             )
     sentence = f"{accepted.file}: `{accepted.topology}`: {', '.join(clauses)}"
-    uncovered = ["`takeover`"] if accepted.has_takeover else []
-    if accepted.has_other_uplinks:
-        uncovered.append("uplinks other than the best")
+    uncovered = list(accepted.uncovered)
     if shown.unspoken is None:
         uncovered.append("tolerated states without a scenario (too many)")
     elif shown.unspoken:

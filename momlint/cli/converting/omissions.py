@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
+from momlint.cli.console import complain
 from momlint.model.topology.uplinks import needs_each_uplink
 
 if TYPE_CHECKING:
@@ -13,7 +14,9 @@ if TYPE_CHECKING:
 _COMMENT_SIGNS = {"smv": "--", "smt2": ";"}
 
 
-def with_omissions(text: str, language: str, topology: Topology, covered: Collection[str]) -> str:
+def with_omissions(
+    text: str, language: str, topology: Topology, covered: Collection[str], *, has_ties: bool = False
+) -> str:
     """Add a comment to a model's heading that lists the declared keys which are not `covered`."""
     topics, tolerate = topology.topics, topology.tolerate
     declared = {
@@ -25,6 +28,7 @@ def with_omissions(text: str, language: str, topology: Topology, covered: Collec
         "deduplicated": any(link.deduplicated for link in topology.links),
         "takeover": bool(topology.takeover),
         "uplinks": needs_each_uplink(topology),
+        "equally short paths": has_ties,
         "specs": bool(topology.specs),
         "availability of stores": bool(topology.clusters) and topology.may_lose_brokers,
         **{section: section in topology.section_places for section in ("pubsub", "delivery")},
@@ -38,6 +42,7 @@ def with_omissions(text: str, language: str, topology: Topology, covered: Collec
 
 
 def with_note(text: str, language: str, note: str) -> str:
-    """Add a comment below the first line of a model."""
+    """Add a comment below the first line of a model, and print it as a note."""
+    complain(f"momlint: note: {note}")
     heading, _, body = text.partition("\n")
     return f"{heading}\n{_COMMENT_SIGNS[language]} {note}\n{body}"

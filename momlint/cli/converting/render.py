@@ -130,9 +130,19 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
 
 
 def _smv(topology: Topology, arguments: RenderArguments) -> str:
-    from momlint.analysers.routed.export import hop_budgets, with_budget_failures
+    import numpy as np
+
+    from momlint.analysers.routed.export import (
+        ExemptColours,
+        hop_budgets,
+        ties_matter,
+        with_budget_failures,
+        with_split_routes,
+    )
+    from momlint.analysers.routed.forwarding_rules import forwarding_rules
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, render_overlay, render_takeover
+    from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.vocabulary import names_of
 
     names = names_of(topology)
@@ -141,35 +151,56 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
         if not topology.takeover:
             raise UsageError("--model takeover: this topology has no `takeover`")
         text = render_takeover(names, literal=arguments.literal, specs=specs)
-        return with_omissions(text, "smv", topology, {"takeover", "specs"})
-    if arguments.model == "addresses":
-        overlay = build_overlay(topology)
-        text = _with_cut_note(render_addresses(overlay, names, all_pairs=arguments.all_pairs), "smv", overlay)
-        return with_omissions(text, "smv", topology, _covered_by_paths(topology) - {"max_hops"})
-    extended = with_budget_failures(topology)
+        return with_omissions(text, "smv", topology, {"takeover", *_covered_specs(topology, "takeover")})
+    extended = topology if arguments.model == "addresses" else with_budget_failures(topology)
     overlay = build_overlay(extended)
-    text = render_overlay(
-        overlay,
-        names_of(extended),
-        literal=arguments.literal,
-        all_pairs=arguments.all_pairs,
-        specs=specs,
-        budgets=hop_budgets(extended, overlay),
-        spec_colours=max(len(names.colours), 1),
-    )
-    return with_omissions(
-        _with_cut_note(text, "smv", overlay), "smv", extended, _covered_by_paths(extended) | {"specs"}
-    )
+    search = WalkSearch(extended, overlay, np.arange(overlay.colours, dtype=np.int32))
+    has_ties, covered = ties_matter(search.model), _covered_by_paths(extended)
+    # A route may be exempt while a part of its path is not, so it cannot stand for that part.
+    all_pairs = arguments.all_pairs or bool(topology.unprotected)
+    if arguments.model == "addresses" or arguments.literal:
+        required, rules = overlay, None
+        exempt = ExemptColours.of_topology(replace(extended, takeover={}), overlay)
+    else:
+        required, rules = with_split_routes(extended, overlay), forwarding_rules(search, with_ties=has_ties)
+        exempt = ExemptColours.of_topology(extended, required)
+        covered |= {"takeover", "uplinks", "equally short paths"}
+    if arguments.model == "addresses":
+        text = render_addresses(overlay, names, all_pairs=all_pairs, exempt=exempt)
+        covered.remove("max_hops")
+    else:
+        text = render_overlay(
+            required,
+            names_of(extended),
+            literal=arguments.literal,
+            all_pairs=all_pairs,
+            specs=specs,
+            budgets=hop_budgets(extended, overlay),
+            spec_colours=max(len(names.colours), 1),
+            rules=rules,
+            exempt=exempt,
+        )
+        covered |= _covered_specs(topology, "overlay")
+    return with_omissions(_with_cut_note(text, "smv", extended, overlay), "smv", extended, covered, has_ties=has_ties)
 
 
-def _with_cut_note(text: str, language: str, overlay: Overlay) -> str:
-    """Say so if a model requires a route that ``check`` may exempt."""
+def _covered_specs(topology: Topology, model: str) -> set[str]:
+    """Return ``specs`` if all specifications belong to a model."""
+    from momlint.analysers.temporal.reading import read_spec
+    from momlint.analysers.temporal.vocabulary import names_of
+
+    names = names_of(topology)
+    formulas = (read_spec(names, spec.text, spec.logic) for spec in topology.specs)
+    return {"specs"} if all(isinstance(read, tuple) and read[1] == model for read in formulas) else set()
+
+
+def _with_cut_note(text: str, language: str, topology: Topology, overlay: Overlay) -> str:
+    """Say so if a model requires a route whose exemption the user may accept."""
     from momlint.analysers.routed.export import has_cut_route
 
-    if not has_cut_route(overlay):
+    if not has_cut_route(topology, overlay):
         return text
-    note = "A route without a working path fails in this model, even if you ignore MOM506 or an end is unprotected."
-    return with_note(text, language, note)
+    return with_note(text, language, "A route without a working path fails in this model, even if you ignore MOM506.")
 
 
 def _covered_by_paths(topology: Topology) -> set[str]:
@@ -184,36 +215,35 @@ def _smt2(topology: Topology, arguments: RenderArguments) -> str:
     import numpy as np
 
     from momlint.analysers.routed.budgets.model import BudgetModel
-    from momlint.analysers.routed.export import moved_routes, with_tolerated_failures
+    from momlint.analysers.routed.export import moved_routes, unmoved_routes, with_tolerated_failures
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.overlay.routing import with_routes
-    from momlint.analysers.routed.questions.question import RoutingQuery
     from momlint.analysers.routed.smt import render as render_smt2
-    from momlint.analysers.routed.smt.budgets import BudgetScript
-    from momlint.analysers.routed.smt.scripts import CommentNames
+    from momlint.analysers.routed.smt.exported import derived_scripts
 
     extended = with_tolerated_failures(topology)
     overlay = build_overlay(extended, routed=())
-    arrival = RoutingQuery("arrive", overlay.pair_source, overlay.pair_dest, np.arange(overlay.colours, dtype=np.int32))
-    queries = [arrival, *moved_routes(extended, overlay)]
-    model = BudgetModel(topology, overlay)
-    budgeted = model.by_destination
-    covered = _covered_by_paths(extended) | {"max_latency_ms"}
+    queries = unmoved_routes(extended, overlay)
+    titles = ["every message arrives"] * len(queries)
+    queries += moved_routes(extended, overlay)
+    titles += ["messages arrive after takeover"] * (len(queries) - len(titles))
+    covered = _covered_by_paths(extended) | {"max_latency_ms", "takeover", "uplinks"}
+    dests = range(overlay.n)
     if arguments.dest is not None:
         dest = topologies.broker(topology, arguments.dest, "--dest")
         queries = [
             replace(query, sources=query.sources[query.dests == dest], dests=query.dests[query.dests == dest])
             for query in queries
         ]
-        budgeted = {dest: budgeted[dest]} if dest in budgeted else {}
+        dests = range(dest, dest + 1)
         covered.remove("delivery of topics")
     overlay = with_routes(overlay, np.concatenate([query.dests for query in queries]))
     brokers = [broker.id for broker in topology.brokers]
     colours = [colour.name for colour in extended.colours] if extended.colours_declared else []
-    titles = ["every message arrives"] + ["messages arrive after takeover"] * (len(queries) - 1)
     scripts = [
         render_smt2(overlay, query, brokers=brokers, colours=colours, title=f"{topology.name}: {title}")
         for query, title in zip(queries, titles, strict=True)
     ]
-    scripts += (BudgetScript(model, dest, served).text(CommentNames(brokers)) for dest, served in budgeted.items())
-    return with_omissions(_with_cut_note("(reset)\n".join(scripts), "smt2", overlay), "smt2", extended, covered)
+    scripts += derived_scripts(BudgetModel(topology, overlay), dests)
+    text = _with_cut_note("(reset)\n".join(scripts), "smt2", extended, overlay)
+    return with_omissions(text, "smt2", extended, covered)

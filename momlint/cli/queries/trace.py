@@ -32,8 +32,7 @@ def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
         from momlint.cli.queries import bridged
 
         return bridged.trace(query)
-    from momlint.analysers.routed.overlay.following import walk
-    from momlint.analysers.routed.walk_ends import describe_moves, end_of, have_failed, served_ends
+    from momlint.analysers.routed.walk_ends import describe_moves, end_of, followed_path, have_failed, served_ends
     from momlint.cli.queries.routed_failures import selected_scenario
     from momlint.cli.queries.topic_paths import subscribers_of, trace_topic
     from momlint.cli.queries.uplinks import UplinkAnswer, UplinkQueries
@@ -55,7 +54,7 @@ def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
         # A failed broker neither sends nor receives, so no route applies.
         lines.append(f"no path: {have_failed(down)}{'' if fail else ' in this failure scenario'}")
     else:
-        taken = walk(overlay, scenario, start, goal)
+        taken = followed_path(topology, overlay, scenario, start, goal)
         lines += _hops(query.opened.loaded, topology, overlay, scenario, taken, goal)
         lines.append(end_of(topology, overlay, scenario, taken, goal) + _latency(topology, overlay, scenario, taken))
         end, path = taken.end, [topology.brokers[index].id for index in taken.brokers]

@@ -9,6 +9,7 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.access import read_regular, reason
@@ -21,6 +22,7 @@ from momlint.base.writing import Rewrite, require_unchanged, rewrite_files
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, complain, refuse_input, write
 from momlint.cli.outputs import require_writable
+from momlint.cli.recovery.proof_guard import ProofGuard
 from momlint.readers.inputs.discovery import discover
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
@@ -189,14 +191,23 @@ def _in_place(arguments: PlanningArguments, form: Form) -> int:
             if len(inputs.files) > 1 and topology.tolerate is None and not topology.colours_declared:
                 complain(f"momlint: {position}{file}: skipped: it declares no failures to plan for")
                 continue
+            guard = ProofGuard(file, data, arguments.reading)
             if arguments.spark is not None or arguments.jobs is not None:
-                _write_into(loaded, data, _plan_in_parallel(file_arguments, loaded, topology, form))
+                assert arguments.output is not None
+                with _emptied_on_refusal(arguments.output):
+                    changed = _with_plan(loaded, data, _plan_in_parallel(file_arguments, loaded, topology, form))
+                    guard.require_proof(changed)
+                _rewrite(file, data, changed)
                 _note_written(position + file)
             else:
                 planned = _make_plan(file_arguments, topology)
                 with _writing(file):  # `_section` may write the file of routes.
                     require_unchanged(file, data)
-                written = _write_into(loaded, data, _section(file_arguments, loaded, topology, planned, form))
+                if guard.is_proved:
+                    with _trial_section(file_arguments, loaded, topology, planned, form) as trial:
+                        guard.require_proof(_with_plan(loaded, data, trial))
+                written = _with_plan(loaded, data, _section(file_arguments, loaded, topology, planned, form))
+                _rewrite(file, data, written)
                 _note_written(position + file, planned if arguments.output is None else None)
                 _suggest_output(written.count(b"{to: "), arguments)
         except UsageError as error:
@@ -214,8 +225,43 @@ def _content(file: str, most: int) -> bytes:
         raise UsageError(f"{file}: {reason(error)}") from error
 
 
-def _write_into(loaded: LoadedTopology, data: bytes, sections: PlanSections) -> bytes:
-    """Write a plan into a topology file that held `data`, and return its new content. `UsageError` changes nothing."""
+@contextmanager
+def _trial_section(
+    arguments: PlanningArguments, loaded: LoadedTopology, topology: Topology, planned: _Planned, form: Form
+) -> Iterator[PlanSections]:
+    """Yield the sections of a plan without replacing ``--output``. Its routes are in a temporary file beside that."""
+    if arguments.output is None:
+        yield _section(arguments, loaded, topology, planned, form)
+        return
+    folder, name = os.path.split(arguments.output)
+    with _writing(arguments.output), TemporaryDirectory(prefix=".momlint-", dir=folder or ".") as temporary:
+        trial = replace(arguments, output=os.path.join(temporary, name))
+        yield _section(trial, loaded, topology, planned, form, is_announced=False)
+
+
+@contextmanager
+def _emptied_on_refusal(folder: str) -> Iterator[None]:
+    """Remove the files that appear in a folder if the plan is refused, and the folder too if it is new."""
+    existed = os.path.isdir(folder)
+    earlier = set(os.listdir(folder)) if existed else set()
+    try:
+        yield
+    except UsageError:
+        if os.path.isdir(folder):
+            for name in set(os.listdir(folder)) - earlier:
+                os.remove(os.path.join(folder, name))
+            if not existed:
+                os.rmdir(folder)
+        raise
+
+
+def _rewrite(file: str, data: bytes, changed: bytes) -> None:
+    with _writing(file):
+        rewrite_files([Rewrite(os.path.realpath(file), data, changed)])
+
+
+def _with_plan(loaded: LoadedTopology, data: bytes, sections: PlanSections) -> bytes:
+    """Return the content of a topology file that holds `data`, with a plan. Raise `UsageError` if it cannot be read."""
     from momlint.cli.recovery.in_place import with_plan
     from momlint.model.topology import load_source
     from momlint.model.topology.spellings import SCENARIO_KEYS
@@ -242,8 +288,6 @@ def _write_into(loaded: LoadedTopology, data: bytes, sections: PlanSections) -> 
         raise UsageError(
             f"{file}: with the new `failures` it could no longer be read (does the old section hold an anchor?)"
         )
-    with _writing(file):
-        rewrite_files([Rewrite(os.path.realpath(file), data, changed)])
     return changed
 
 
@@ -272,7 +316,13 @@ def _note_written(target: str, planned: _Planned | None = None) -> None:
 
 
 def _section(
-    arguments: PlanningArguments, loaded: LoadedTopology, topology: Topology, planned: _Planned, form: Form
+    arguments: PlanningArguments,
+    loaded: LoadedTopology,
+    topology: Topology,
+    planned: _Planned,
+    form: Form,
+    *,
+    is_announced: bool = True,
 ) -> PlanSections:
     """Return the sections of a plan. Also write the routes if they go to a separate file."""
     from momlint.analysers.routed.recovery.write import write_recovery
@@ -286,13 +336,12 @@ def _section(
         section = PlanSections(topology, planned.plan.colours, None, _reference(arguments.path, loaded, output))
         colours = [colour.name for colour in planned.plan.colours]
         write_recovery(output, planned.table, [broker.id for broker in topology.brokers], colours, form)
-    _note_written(output, planned)
+    if is_announced:
+        _note_written(output, planned)
     return section
 
 
 def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topology]:
-    from momlint.model.topology.uplinks import needs_each_uplink
-
     loaded = topologies.load_routed("plan", path, arguments.topology, arguments.reading, tables=False)
     topology = _to_plan(loaded)
     _require_valid(topology, loaded.source.file, bool(loaded.source.problems))
@@ -300,11 +349,6 @@ def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topo
         complain(
             f"momlint: note: {loaded.source.file}: the plan uses shortest paths, not the routes in `routing.tables`, "
             "which are ignored once there are recovery routes"
-        )
-    if needs_each_uplink(topology):
-        complain(
-            f"momlint: note: {loaded.source.file}: the plan assumes that edges use their best uplink, "
-            "so `momlint check` cannot prove it with `uplinks: one`"
         )
     return loaded, topology
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from momlint.analysers.digests import seen_from
 from momlint.analysers.routed.certificate.claims import check_record, digest
 from momlint.analysers.routed.certificate.form import (
+    HUBS_ONLY,
     InvalidCertificate,
     ProvedCounts,
     is_legacy,
@@ -20,7 +21,7 @@ from momlint.analysers.routed.certificate.form import (
 )
 from momlint.base.access import Access, read_regular
 from momlint.base.errors import UsageError
-from momlint.model.topology.uplinks import needs_each_uplink
+from momlint.model.topology.uplinks import hub_routed, needs_each_uplink
 from momlint.readers.inputs.opening import open_file
 
 if TYPE_CHECKING:
@@ -34,14 +35,12 @@ _LEGACY_ADVICE = (
 
 @dataclass(frozen=True, slots=True)
 class VerifiedRecord:
-    """A verified record: its file, the topology's name and the proved counts. It does not cover `takeover`."""
+    """A verified record: its file, the topology's name, the proved counts and the requirements that it omits."""
 
     file: str
     topology: str
     shown: ProvedCounts
-    has_takeover: bool = False
-    #: With ``uplinks: one``, the record covers only the best uplink of each edge.
-    has_other_uplinks: bool = False
+    uncovered: Sequence[str] = ()
 
 
 def read_records(path: str) -> list[dict[str, Any]]:
@@ -63,9 +62,28 @@ def accept(record: Mapping[str, Any], folder: str) -> VerifiedRecord:
     except InvalidCertificate as error:
         advice = _LEGACY_ADVICE if is_legacy(record) else ""
         raise InvalidCertificate(f"{main}: `{topology.name}`: {error}{advice}") from error
-    return VerifiedRecord(
-        main, topology.name, shown, has_takeover=bool(topology.takeover), has_other_uplinks=needs_each_uplink(topology)
-    )
+    return VerifiedRecord(main, topology.name, shown, _uncovered(loaded, hubs_only=record.get("leaves") == HUBS_ONLY))
+
+
+def _uncovered(loaded: LoadedTopology, *, hubs_only: bool) -> list[str]:
+    """Name the requirements of a topology about which a routed record says nothing."""
+    topology = loaded.topology
+    assert topology is not None
+    follows_hubs = bool(hub_routed(topology))
+    computes_paths = topology.recovery_rows is None and topology.protocol == "shortest-path"
+    is_omitted = {
+        "`takeover`": topology.takeover,
+        "the paths from and to edges": hubs_only,
+        "the routes that edges take over their hubs": follows_hubs and not hubs_only,
+        "uplinks other than the best": needs_each_uplink(topology) and not follows_hubs,
+        "other equally short paths": computes_paths and (topology.table_rows or not topology.heals),
+        "`unprotected`": topology.unprotected,
+        "`max_hops`": any(topic.max_hops is not None for topic in topology.topics),
+        "`max_latency_ms`": any(topic.has_latency_budget for topic in topology.topics),
+        "`specs`": topology.specs,
+        "`delivery`": "delivery" in topology.section_places,
+    }
+    return [name for name, omitted in is_omitted.items() if omitted]
 
 
 def open_record(record: Mapping[str, Any], folder: str) -> tuple[str, LoadedTopology]:

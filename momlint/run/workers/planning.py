@@ -19,6 +19,7 @@ from momlint.analysers.routed.overlay.healing import healed_deltas
 from momlint.analysers.routed.overlay.paths import solve
 from momlint.analysers.routed.recovery.colours import FailedElements, PlannedColour, planned_colours
 from momlint.analysers.routed.recovery.condensing import condense
+from momlint.analysers.routed.recovery.planning import planned_links
 from momlint.analysers.routed.recovery.write import write_recovery
 from momlint.base.errors import UsageError
 from momlint.run.workers.shards import TARGET
@@ -123,7 +124,7 @@ def plan_into(
     colours = tuple(planned_colours(topology, named=named))
     n = len(topology.brokers)
     network = PlanInput(
-        arcs=arcs_of(topology.links),
+        arcs=arcs_of(planned_links(topology)),
         links=len(topology.links),
         transit=np.array([broker.transit for broker in topology.brokers], np.bool_),
         failures=tuple(colour.failure for colour in colours),

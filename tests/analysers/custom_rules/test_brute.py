@@ -13,7 +13,6 @@ from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.custom_rules.making import add_tags, policy
 from tests.reference.routed import ALL_PAIRS, NORMAL, ROLES, RoutedNetwork, Scenario
-from tests.reference.routed_answers import first_path
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_series import text_of
 from tests.support.budget import ALL
@@ -27,7 +26,6 @@ BLOCKS = {"auto": (60, 1), "graph": (100, 1), "smt": (30, 1)}
 
 def tagged_topology(rng):
     topology = random_topology(rng, shared_topics=False, split_takeover=False)
-    topology["routing"].pop("uplinks", None)  # With `uplinks: one`, custom rules are undecided.
     add_tags(rng, topology)
     return topology
 
@@ -38,11 +36,18 @@ def tagged_routes(network, tag):
     return [route for route in routes if tag is None or tag in network.topics.get(route.topic, {}).get("tags", ())]
 
 
+def all_paths(network, scenario, route):
+    """Yield the path of a route for each uplink and tie, after any failover."""
+    ends = network.servers(scenario.failed, route)
+    for closed in network.unused_uplinks(scenario.failed, *ends) if None not in ends else ():
+        yield from network.paths(scenario, *ends, closed)
+
+
 def paths(network, tag):
-    """Yield each route of the tagged topics with its path, in each scenario in which the brokers have routes."""
+    """Yield each route of the tagged topics with each path, in each scenario in which the brokers have routes."""
     for scenario, route in product(network.scenarios(), tagged_routes(network, tag)):
-        if (scenario.colour or not network.recovery) and (path := first_path(network, scenario, route)):
-            yield scenario, route, path
+        if scenario.colour or not network.recovery:
+            yield from ((scenario, route, path) for path in all_paths(network, scenario, route))
 
 
 def leaves(network, tag):
@@ -75,10 +80,7 @@ def does_not_survive(network, tag, links, brokers):
     colour_of = {failed: name for name, failed in network.colours.items()}
     failures = {NORMAL.failed, *network.failures_within({"links": links, "brokers": brokers})}
     for failed, route in product(failures, routes):
-        if (
-            failed.isdisjoint(route[1:])
-            and first_path(network, Scenario(failed, colour_of.get(failed)), route).end != "arrived"
-        ):
+        if any(path.end != "arrived" for path in all_paths(network, Scenario(failed, colour_of.get(failed)), route)):
             broken.add(route.topic)
     return broken, bool(routes and network.recovery and not failures <= colour_of.keys())
 

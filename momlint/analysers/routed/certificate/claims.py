@@ -14,6 +14,7 @@ import numpy as np
 
 from momlint.analysers.digests import digest as digest_of
 from momlint.analysers.routed.certificate.form import (
+    HUBS_ONLY,
     LEGACY_CLAIMS,
     MAX_LEVEL,
     ClaimedCosts,
@@ -25,6 +26,7 @@ from momlint.analysers.routed.certificate.form import (
 from momlint.analysers.routed.certificate.given import NO_HOP, CheckerInput, Ints, States
 from momlint.analysers.routed.certificate.verify import verify
 from momlint.base.progress import announce_step
+from momlint.model.topology.uplinks import between_hubs
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
@@ -41,6 +43,8 @@ def check_record(topology: Topology, data: Mapping[str, Any]) -> ProvedCounts:
       no-failure state if they heal. With ``shortest-path``, it is every state if there are static routes or next hops
       do not react to failures.
     """
+    if data.get("leaves") == HUBS_ONLY:
+        topology = between_hubs(topology)
     # A legacy record covers fewer states, but each of them must pass the same checks.
     states = States.of(topology, colours_only=is_legacy(data))
     record = read_record(data, len(topology.brokers), len(states.failed))

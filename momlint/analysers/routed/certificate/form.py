@@ -49,7 +49,11 @@ _DELIVERY_HEAD = '{"momlint-certificate": 3}'
 _DOMAINS_HEAD = '{"momlint-certificate": 4}'
 #: Format 5 adds ``leaves`` as the first field of a routed record. See `Record`.
 _LEAVES_HEAD = '{"momlint-certificate": 5}'
-_HEADS = (_HEAD, _BRIDGED_HEAD, _DELIVERY_HEAD, _DOMAINS_HEAD, _LEAVES_HEAD)
+#: Format 6 adds its value `HUBS_ONLY`.
+_HUBS_HEAD = '{"momlint-certificate": 6}'
+_HEADS = (_HEAD, _BRIDGED_HEAD, _DELIVERY_HEAD, _DOMAINS_HEAD, _LEAVES_HEAD, _HUBS_HEAD)
+#: The value of ``leaves`` in a record that covers only the paths between the hubs of each route.
+HUBS_ONLY = "hubs"
 #: The maximum bytes in one number. This fits the sum of a thousand link costs of any allowed size.
 _LONGEST = 256
 _INT64_BYTES = 9
@@ -85,7 +89,8 @@ class Record:
     arrive, 1 that paths are also shortest, and 2 that ties also go to the smallest next hop.
 
     With `only_required` (``"leaves": "required"``), the record claims nothing about the paths from a non-transit broker
-    that no topic requires. No other path leads through that broker, so no other claim depends on them.
+    that no topic requires. No other path leads through that broker, so no other claim depends on them. With
+    ``"leaves": "hubs"``, a topic also requires only the paths between the hubs of its publishers and subscribers.
     """
 
     unit: Fraction
@@ -261,7 +266,7 @@ def read_record(data: Mapping[str, Any], n: int, states: int) -> Record:
     grades = None if levels is None else unpack(levels, n)
     if grades is not None and (grades > MAX_LEVEL).any():
         raise InvalidCertificate("a record has invalid `levels`")
-    if data.get("leaves", "required") != "required":
+    if data.get("leaves", "required") not in ("required", HUBS_ONLY):
         raise InvalidCertificate("a record has invalid `leaves`")
     return Record(
         cost_unit,
@@ -285,7 +290,9 @@ def write(records: Iterable[str]) -> str:
     """Return the ASCII text of a certificate that contains these records, in the oldest format that can."""
     records = [*records]
     bridged = [json.loads(record) for record in records if record.startswith('{"discipline":"bridged"')]
-    if any(record.startswith('{"leaves":') for record in records):
+    if any(record.startswith(f'{{"leaves": "{HUBS_ONLY}"') for record in records):
+        head = _HUBS_HEAD
+    elif any(record.startswith('{"leaves":') for record in records):
         head = _LEAVES_HEAD
     elif any("domains" in record for record in bridged):
         head = _DOMAINS_HEAD

@@ -19,6 +19,7 @@ from momlint.analysers.digests import seen_from
 from momlint.analysers.routed.certificate.claims import check_record, digest
 from momlint.analysers.routed.certificate.form import (
     CUT,
+    HUBS_ONLY,
     MAX_LEVEL,
     NONE,
     ClaimedCosts,
@@ -40,6 +41,7 @@ from momlint.analysers.routed.overlay.potentials import Potentials as WalkCosts
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.sizes import TooLarge, limit_entries
 from momlint.base.progress import announce_step
+from momlint.model.topology.uplinks import between_hubs, hub_routed
 
 if TYPE_CHECKING:
     from momlint.model.topology import LoadedTopology
@@ -87,6 +89,13 @@ def claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
     `overlay` covers the declared colours. Another is built if the record needs next hops that it lacks.
     """
     limit_entries(overlay.n, overlay.n)
+    if not hub_routed(topology):
+        return _claims(topology, overlay)
+    core = between_hubs(topology)
+    return _claims(core, build(core, routed=())[0]) | {"leaves": HUBS_ONLY}
+
+
+def _claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
     states = States.of(topology)
     has_static_routes = any(set(row.destinations) - {row.location} for row in topology.table_rows)
     is_computed = topology.recovery_rows is None and topology.protocol == "shortest-path" and not has_static_routes

@@ -5,6 +5,7 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from momlint.analysers.routed.overlay.build import build_overlay
@@ -14,7 +15,8 @@ from momlint.analysers.routed.recovery.colours import MAX_COLOURS, PlannedColour
 from momlint.analysers.routed.recovery.condensing import condense
 from momlint.analysers.routed.recovery.defaults import table_with_defaults
 from momlint.analysers.routed.recovery.sizes import Sizes, neighbour_counts, sizes
-from momlint.model.topology.resolved import Colour, Topology
+from momlint.model.topology.resolved import Colour, Link, Topology
+from momlint.model.topology.uplinks import has_client_edges
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,11 +47,21 @@ class RecoveryPlan:
         return sizes(table, overlay.n, neighbour_counts(overlay.n, overlay.arc_tail, overlay.arc_head))
 
 
+def planned_links(topology: Topology) -> Sequence[Link]:
+    """Return the links, in order. With ``uplinks: one``, those of the edges carry nothing, so they get no routes."""
+    if not has_client_edges(topology):
+        return topology.links
+    is_hub = [broker.transit for broker in topology.brokers]
+    return [
+        link if is_hub[link.tail] and is_hub[link.head] else replace(link, head=link.tail) for link in topology.links
+    ]
+
+
 def plan(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) -> RecoveryPlan:
     """Plan the recovery tables of a topology: the shortest remaining paths in each of `planned_colours`.
 
     Ties go to the next hop that is listed first in ``brokers``. For each failure, only the affected part of a
-    destination's shortest-path tree is recomputed. ``routing.tables`` is ignored, because recovery tables replace it.
+    destination's shortest-path tree is recomputed. Recovery tables replace ``routing.tables`` and ``after_failure``.
 
     See `planned_colours` for `most`, `named` and the errors.
     """
@@ -57,6 +69,9 @@ def plan(topology: Topology, most: int = MAX_COLOURS, *, named: bool = False) ->
     healing = replace(
         topology,
         topics=(),
+        links=planned_links(topology),
+        uplinks="best",
+        after_failure="heal",
         protocol="shortest-path",
         table_rows=(),
         recovery_rows=None,

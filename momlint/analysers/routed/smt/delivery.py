@@ -21,6 +21,7 @@ from momlint.analysers.solving.choose import open_session
 from momlint.base.rendering import template
 
 if TYPE_CHECKING:
+    from momlint.analysers.routed.smt.scripts import CommentNames
     from momlint.analysers.solving.limits import SolverLimits
     from momlint.model.topology.resolved import Topology
 
@@ -136,12 +137,13 @@ class LossScript(RouteScript):
     def _hop_down(self, broker: int, next_hop: int) -> str:
         return all_of([self.arcs[number].down for number in self.leaving[broker] if self.arcs[number].head == next_hop])
 
-    def text(self) -> str:
-        """Render the script."""
-        return template("losses.smt2.j2").render(s=self, names=None)
+    def text(self, names: CommentNames | None = None) -> str:
+        """Render the script, with comments if `names` is given."""
+        return template("losses.smt2.j2").render(s=self, names=names)
 
 
-def _loss_scripts(model: BudgetModel, demands: Iterable[Demand]) -> Iterator[LossScript]:
+def loss_scripts(model: BudgetModel, demands: Iterable[Demand]) -> Iterator[LossScript]:
+    """Yield a script for each destination whose messages may leave the shortest working paths."""
     senders: dict[int, dict[Server, set[int]]] = defaultdict(dict)
     for publishers, subscribers in demands:
         for server in model.servers_of(subscribers, "subscribers"):
@@ -159,7 +161,7 @@ def first_fault(model: BudgetModel, standbys: Iterable[Sequence[int]], solver: s
     check_stubs(model)
     demands = demands_of(model.topology)
     scripts: list[SeparationScript | LossScript] = [SeparationScript(model, demands, standbys)]
-    scripts += _loss_scripts(model, demands)
+    scripts += loss_scripts(model, demands)
     limits = replace(limits, rlimit=max(limits.rlimit // len(scripts), 1))
     for script in scripts:
         session = open_session(solver, script.text(), limits)

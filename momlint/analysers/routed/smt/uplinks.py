@@ -7,7 +7,7 @@ shortest paths. Each other destination gets a script that derives its next hops,
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.routed.budgets.model import Budget, BudgetModel, Server, UplinkGoal
@@ -19,6 +19,7 @@ from momlint.base.rendering import template
 from momlint.model.topology.uplinks import required_topics
 
 if TYPE_CHECKING:
+    from momlint.analysers.routed.smt.scripts import CommentNames
     from momlint.analysers.solving.limits import SolverLimits
     from momlint.model.topology.takeover import Role
 
@@ -42,9 +43,9 @@ class UplinkQuery(NamedTuple):
 
 
 class UplinkScript:
-    """The data of ``uplinks.smt2.j2``."""
+    """The data of ``uplinks.smt2.j2``, for the destinations among `dests` whose messages take shortest paths."""
 
-    def __init__(self, model: BudgetModel, query: UplinkQuery) -> None:
+    def __init__(self, model: BudgetModel, query: UplinkQuery, dests: Container[int] | None = None) -> None:
         self._model = model
         self.budget = query.budget
         self._is_hub = is_hub = [broker.transit for broker in model.topology.brokers]
@@ -56,6 +57,8 @@ class UplinkScript:
         self.direct = [arc for arc in model.arcs if not is_hub[arc.tail] and not is_hub[arc.head]]
         self.starts = list(self._ends(query.publishers, "publishers"))
         self.ends = [end for end in self._ends(query.subscribers, "subscribers") if end.broker not in model.hub_routed]
+        if dests is not None:
+            self.ends = [end for end in self.ends if end.broker in dests]
 
     def _ends(self, homes: Sequence[int], role: Role) -> Iterator[ScriptEnd]:
         model = self._model
@@ -75,9 +78,11 @@ class UplinkScript:
                 works = all_of([serves, f"(not {self.scenarios.arc_down(arc)})"])
                 yield ScriptEnd(broker, hub, works, start + arc.length(measure), has_choice=len(uplinks) > 1)
 
-    def text(self) -> str:
-        """Render the script."""
-        return template("uplinks.smt2.j2").render(s=self)
+    def text(self, names: CommentNames | None = None, topic: str = "") -> str:
+        """Render the script, with comments about a `topic` if `names` is given."""
+        return template("uplinks.smt2.j2").render(
+            s=self, names=names, topic=ascii(topic), brokers=range(len(self._is_hub))
+        )
 
 
 def queries_of(model: BudgetModel, goals: Sequence[UplinkGoal]) -> dict[UplinkQuery, list[UplinkGoal]]:

@@ -16,7 +16,9 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.routed.export import ExemptColours
 from momlint.analysers.routed.overlay.moves import Moves, moves
+from momlint.analysers.routed.smv.rules import SmvRules
 from momlint.analysers.routed.specs.properties import takeover_properties
 from momlint.analysers.temporal.ends import FailoverClient, ends_of
 from momlint.analysers.temporal.formula import BrokerUp, Formula, VariableIn, atoms
@@ -31,6 +33,7 @@ from momlint.base.rendering import template
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
+    from momlint.analysers.routed.forwarding_rules import ForwardingRules
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.question import RoutingQuery
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
@@ -51,7 +54,7 @@ class OwnSpec(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ArrivalSpec:
-    """A pair that must deliver in every colour except those in `exempt`, in which one of its ends has failed."""
+    """A pair that must deliver in every colour except those in `exempt`."""
 
     source: int
     dest: int
@@ -69,6 +72,8 @@ def render_overlay(
     specs: Sequence[OwnSpec] = (),
     budgets: Sequence[RoutingQuery] = (),
     spec_colours: int | None = None,
+    rules: ForwardingRules | None = None,
+    exempt: ExemptColours | None = None,
 ) -> str:
     """Render the model of a message's path, with a ``colour`` variable if there are colours.
 
@@ -78,13 +83,17 @@ def render_overlay(
 
     `super_paths` is an optional precomputed bool[P] mask that must be valid in every colour. `literal` writes all
     tables in full as one flat `case`, and raises `UsageError` above `MAX_BRANCHES` branches.
+
+    `rules` adds failover, uplinks and ties, which a literal model cannot hold. `exempt` replaces the colours in which
+    an end of a pair has failed.
     """
-    model = SmvPathModel(overlay, names)
+    rules = None if rules is None or rules.is_empty else rules
+    model = SmvPathModel(overlay, names, exempt, has_rules=rules is not None)
     formulas, spec_lines = _declared_specs(specs, names, "overlay")
-    writer = FormulaWriter(model.symbols, model.instances)
+    writer = FormulaWriter(model.symbols, model.instances, beside_loc={"src": model.start, "dest": model.goal})
     atomic = [atom for formula in formulas for atom in atoms(formula)]
     mask = None
-    if not all_pairs:
+    if not all_pairs and rules is None:
         mask = super_paths if super_paths is not None else super_paths_in_every_colour(overlay)
     arrivals = model.arrivals(mask)
     note = ""
@@ -92,19 +101,20 @@ def render_overlay(
         note = f": {len(arrivals)} super-paths of {overlay.pair_source.size} pairs; the others are parts of these paths"
     loop_specs: list[str] = []
     if loops and overlay.pair_source.size:
-        start = "needed" if literal else "(needed & loc = src)"
+        start = "needed" if literal else f"(needed & loc = {model.start})"
         loop_specs = [
             f"{start} -> AG (loc = {broker} -> AX (loc = {broker} | AG loc != {broker}))"
             for broker in model.symbols.brokers
         ]
     with_topics = any(isinstance(atom, VariableIn) and atom.variable == "topic" for atom in atomic)
     states = sorted({atom.broker for atom in atomic if isinstance(atom, BrokerUp)})
-    spec_scope = [] if literal else ["loc = src"]
+    spec_scope = [] if literal else [f"loc = {model.start}"]
     if spec_colours is not None and spec_colours < overlay.colours:
         spec_scope.append(model.one_of_colours(range(spec_colours)))
     return template("overlay.smv.j2").render(
         **model.common(),
         literal=literal,
+        rules=None if rules is None else SmvRules(rules, model.symbols, fixes_ties=bool(formulas)),
         topics=_set(model.symbols.topics) if with_topics else "",
         topic_ends=[
             (
@@ -130,12 +140,14 @@ def render_overlay(
     )
 
 
-def render_addresses(overlay: Overlay, names: SpecVocabulary, *, all_pairs: bool = False) -> str:
+def render_addresses(
+    overlay: Overlay, names: SpecVocabulary, *, all_pairs: bool = False, exempt: ExemptColours | None = None
+) -> str:
     """Render the NuSMV model of a message's path, with four-part addresses for source and destination.
 
     Raises `UsageError` if an address is missing, malformed or duplicated.
     """
-    model = SmvPathModel(overlay, names)
+    model = SmvPathModel(overlay, names, exempt)
     addresses = _addresses(names)
     nowhere = "0" if "0" not in model.symbols.brokers else "nowhere"
     mask = None if all_pairs else super_paths_in_every_colour(overlay)
@@ -258,7 +270,12 @@ def super_paths_in_every_colour(overlay: Overlay) -> NDArray[np.bool_] | None:
 class SmvPathModel:
     """The data shared by the templates that model a message's path."""
 
-    def __init__(self, overlay: Overlay, names: SpecVocabulary) -> None:
+    def __init__(
+        self, overlay: Overlay, names: SpecVocabulary, exempt: ExemptColours | None = None, *, has_rules: bool = False
+    ) -> None:
+        self._exempt = exempt or ExemptColours.of_failed_ends(overlay)
+        #: The variables of the brokers at which a message starts and arrives.
+        self.start, self.goal = ("src_broker", "dest_broker") if has_rules else ("src", "dest")
         self.overlay = overlay
         self.names = names
         self.symbols = Constants.of(names, overlay.colours)
@@ -361,7 +378,7 @@ class SmvPathModel:
                         yield f"loc = {at}{colour_condition} & dest = {to} : {symbols.brokers[column[loc]]};"
 
     def arrivals(self, mask: NDArray[np.bool_] | None) -> list[ArrivalSpec]:
-        """Return the broker pairs that must deliver, each with the colours in which one of the two has failed."""
+        """Return the broker pairs that must deliver, each with the colours in which it is exempt."""
         overlay = self.overlay
         source, dest = overlay.pair_source, overlay.pair_dest
         if mask is not None:
@@ -370,15 +387,13 @@ class SmvPathModel:
 
     def arrivals_between(self, source: NDArray[np.int32], dest: NDArray[np.int32]) -> list[ArrivalSpec]:
         """Like `arrivals`, for the pairs in two parallel arrays."""
-        overlay = self.overlay
-        down = [np.flatnonzero(overlay.failed_broker[:, broker]).tolist() for broker in range(overlay.n)]
         return [
-            ArrivalSpec(sender, receiver, tuple(sorted({*down[sender], *down[receiver]})))
+            ArrivalSpec(sender, receiver, self._exempt.of(sender, receiver))
             for sender, receiver in zip(source.tolist(), dest.tolist(), strict=True)
         ]
 
     def exempt(self, spec: ArrivalSpec) -> str:
-        """Return the NuSMV condition that skips colours with a failed source or destination, or an empty string."""
+        """Return the NuSMV condition that skips the exempt colours of a pair, or an empty string."""
         if not spec.exempt:
             return ""
         if not self.has_colours:
@@ -393,19 +408,29 @@ class SmvPathModel:
         """Return the CTL specification that a pair's message arrives, within `hops` if that is set."""
         eventually = "AF" if hops is None else f"ABF 0..{hops}"
         source, dest = self.symbols.brokers[spec.source], self.symbols.brokers[spec.dest]
-        goal = f"src = {source} & dest = {dest} & loc = {dest}" if literal else f"loc = {dest}"
-        return f"(src = {source} & dest = {dest} & loc = {source}{self.exempt(spec)}) -> {eventually} ({goal})"
+        first, last = (source, dest) if self.start == "src" else (self.start, self.goal)
+        goal = f"src = {source} & dest = {dest} & loc = {dest}" if literal else f"loc = {last}"
+        return f"(src = {source} & dest = {dest} & loc = {first}{self.exempt(spec)}) -> {eventually} ({goal})"
 
     def needed(self) -> list[tuple[str, str]]:
         """Return the required broker pairs as `case` branches: (condition on `src`, condition on `dest`)."""
         n, brokers = self.moves.n, self.symbols.brokers
         source, dest = self.overlay.pair_source, self.overlay.pair_dest
-        if source.size == n * (n - 1):
-            return [("src != dest", "TRUE")]
+        exemptions = []
+        for variable, broker, colours in self._exempt.by_end():
+            exemptions.append((f"{variable} = {brokers[broker]} & {self._in_colours(colours)}", "FALSE"))
+        for (sender, receiver), colours in self._exempt.cut_off.items():
+            pair = f"src = {brokers[sender]} & dest = {brokers[receiver]}"
+            exemptions.append((f"{pair} & {self._in_colours(colours)}", "FALSE"))
+        if source.size == n * (n - 1) and (source != dest).all():
+            return [*exemptions, ("src != dest", "TRUE")]
         dests_of: dict[int, list[str]] = {}
         for sender, receiver in zip(source.tolist(), dest.tolist(), strict=True):
             dests_of.setdefault(sender, []).append(brokers[receiver])
-        return [(f"src = {brokers[sender]}", one_of("dest", dests)) for sender, dests in dests_of.items()]
+        return exemptions + [(f"src = {brokers[sender]}", one_of("dest", dests)) for sender, dests in dests_of.items()]
+
+    def _in_colours(self, colours: Sequence[int]) -> str:
+        return self.one_of_colours(colours) if self.has_colours else "TRUE"
 
 
 class _Line(NamedTuple):

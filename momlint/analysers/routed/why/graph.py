@@ -66,7 +66,8 @@ def _deciding_links(question: WhyQuery) -> list[int]:
     A broker keeps its next hop while its shortest path and the links of its static route stay.
     """
     visited = question.walk.brokers
-    computed = shortest_hops(question.overlay, question.colour, question.dest).tolist()
+    is_to_client = question.follows_hubs and not question.topology.brokers[question.dest].transit
+    computed = shortest_hops(question.overlay, question.colour, visited[-2] if is_to_client else question.dest).tolist()
     hops = set(pairwise(visited))
     for start in visited:
         broker = start
@@ -74,7 +75,8 @@ def _deciding_links(question: WhyQuery) -> list[int]:
             hops.add((broker, computed[broker]))
             broker = computed[broker]
     for row in question.topology.table_rows:
-        if row.location in visited and question.dest in row.destinations:
+        is_for_dest = question.dest in row.destinations or any(hidden.broker == question.dest for hidden in row.hidden)
+        if row.location in visited and (is_for_dest or question.follows_hubs):
             hops.add((row.location, row.via))
     return sorted({link for hop in hops for link in question.all_arcs.get(hop, ())})
 

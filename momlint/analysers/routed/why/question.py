@@ -15,9 +15,10 @@ import numpy as np
 from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes
 from momlint.analysers.routed.overlay.arcs import with_arcs
 from momlint.analysers.routed.overlay.build import build, build_overlay
-from momlint.analysers.routed.overlay.following import MessagePath, entry, walk
+from momlint.analysers.routed.overlay.following import MessagePath, entry
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
+from momlint.analysers.routed.walk_ends import followed_path
 from momlint.base.search import reachable
 from momlint.model.topology.uplinks import hub_routed
 
@@ -79,7 +80,7 @@ class WhyQuery:
     @cached_property
     def walk(self) -> MessagePath:
         """Return the message's path, assuming that its source and destination are up."""
-        return walk(self.overlay, self.colour, self.source, self.dest)
+        return followed_path(self.topology, self.overlay, self.colour, self.source, self.dest)
 
     @property
     def failed_ends(self) -> list[int]:

@@ -1,0 +1,115 @@
+"""Extends the routed reference and its generator to specifications of a message's path. It imports nothing of momlint.
+
+A formula is a tuple of an operator and its operands. An atom is ``("in", variable, names)``, ``("same", left, right)``
+or ``("up", broker)``. A formula must hold on each path by itself, so CTL and LTL differ only in their spelling.
+"""
+
+from itertools import product
+
+from tests.reference.routed import NORMAL, Scenario
+
+_CONNECTIVES = {"&": lambda left, right: left and right, "|": lambda left, right: left or right}
+_CONNECTIVES["->"] = lambda left, right: right or not left
+
+
+def _parts(formula):
+    yield formula
+    for operand in formula[1:] if formula[0] not in ("in", "same", "up") else ():
+        yield from _parts(operand)
+
+
+def holds(formula, message, brokers):
+    """Return whether a formula holds for a message on a path. It stays at the last broker, unless that is a repeat."""
+    operator, *operands = formula
+    message = message | {"loc": brokers[0]}
+    if operator == "in":
+        return message[operands[0]] in operands[1]
+    if operator == "up":
+        return operands[0] not in message["failed"]
+    if operator == "same":
+        # Compared with `loc`, `src` and `dest` stand for the brokers that serve their clients.
+        return (
+            brokers[0] == message["servers"][operands[1]] if operands[0] == "loc" else message["src"] == message["dest"]
+        )
+    if operator == "!":
+        return not holds(operands[0], message, brokers)
+    if operator in _CONNECTIVES:
+        return _CONNECTIVES[operator](*(holds(operand, message, brokers) for operand in operands))
+    suffixes = [brokers]
+    for _ in brokers:
+        suffixes.append(_rest(suffixes[-1]))
+    values = [holds(operands[-1], message, suffix) for suffix in suffixes]
+    if operator == "U":
+        return any(values) and all(holds(operands[0], message, suffix) for suffix in suffixes[: values.index(True)])
+    return {"X": values[1], "F": any(values), "G": all(values)}[operator]
+
+
+def _rest(brokers):
+    """Return a path without its first step. A loop goes on for ever."""
+    if len(brokers) > 1 and brokers[0] == brokers[-1]:
+        return (*brokers[1:], brokers[1])
+    return brokers[1:] or brokers
+
+
+def spec_result(network, formula):
+    """Return ``holds``, ``fails``, or ``doubted`` if only another way to break a tie violates a formula."""
+    routes = [(None, *pair) for pair in product(network.brokers, repeat=2)]
+    if any(part[:2] == ("in", "topic") for part in _parts(formula)):
+        routes = network.routes()
+    scenarios = [Scenario(failed, name) for name, failed in network.colours.items()] or [NORMAL]
+    result = "holds"
+    for (failed, colour), (topic, source, dest) in product(scenarios, routes):
+        # Clients without a working failover target stay at their failed broker.
+        start = network.server(failed, source, "publishers") or source
+        goal = network.server(failed, dest, "subscribers") or dest
+        message = {"src": source, "dest": dest, "topic": topic, "colour": colour, "failed": failed}
+        message["servers"] = {"src": start, "dest": goal}
+        for closed in network.unused_uplinks(failed, start, goal):
+            paths = network.paths(Scenario(failed, colour), start, goal, closed)
+            first, *tied = (holds(formula, message, path.brokers) for path in paths)
+            if not first:
+                return "fails"
+            result = result if all(tied) else "doubted"
+    return result
+
+
+def random_formula(rng, network):
+    """Return a formula about the paths of a few messages, so that it often holds and often only just fails."""
+    brokers = list(network.brokers)
+    route = rng.choice(network.routes())
+    scope = ("&", ("in", "src", rng.sample(brokers, 1)), ("in", "dest", rng.sample(brokers, rng.choice([1, 1, 2]))))
+    if network.topics and not any("/" in name or name == "again" for name in network.topics) and rng.random() < 0.4:
+        scope = ("in", "topic", [route.topic])
+    if network.colours and rng.random() < 0.5:
+        scope = ("&", scope, ("in", "colour", rng.sample(list(network.colours), 1)))
+    elif not network.takeover and rng.random() < 0.2:
+        scope = ("&", scope, ("up", rng.choice(brokers)))
+    avoids = ("G", ("!", ("in", "loc", rng.sample(brokers, 1))))
+    is_near = ("X", ("X", ("same", "loc", "dest")))
+    return ("->", scope, rng.choice([avoids, avoids, is_near, *(_random_path_formula(rng, brokers, 3) for _ in "ab")]))
+
+
+def _random_path_formula(rng, brokers, depth):
+    if not depth:
+        places = ("in", "loc", rng.sample(brokers, rng.randint(1, 3)))
+        return rng.choice([places, places, ("same", "loc", "dest"), ("same", "loc", "src"), ("same", "src", "dest")])
+    operator = rng.choice(["X", "F", "G", "U", "!", "&", "|", "->"])
+    count = 1 if operator in ("X", "F", "G", "!") else 2
+    return (operator, *(_random_path_formula(rng, brokers, rng.randrange(depth)) for _ in range(count)))
+
+
+def written(rng, formula, logic):
+    """Return the text of a formula in ``ctl``, with random quantifiers, or in ``ltl``."""
+    operator, *operands = formula
+    if operator == "in":
+        return f"{operands[0]} in {{{', '.join(operands[1])}}}"
+    if operator == "same":
+        return " = ".join(operands)
+    if operator == "up":
+        return f"{operands[0]}.state"
+    texts = [f"({written(rng, operand, logic)})" for operand in operands]
+    quantifier = rng.choice("AE") if logic == "ctl" and operator in "XFGU" else ""
+    if len(texts) == 1:
+        return f"{quantifier}{operator} {texts[0]}"
+    text = f" {operator} ".join(texts)
+    return f"{quantifier} [ {text} ]" if quantifier else text
