@@ -7,6 +7,7 @@ python -m tests.reference.routed_exports --count 500
 
 import re
 import sys
+from collections import Counter
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
@@ -24,7 +25,7 @@ _SPECS = 4
 
 
 def with_specs(seed):
-    """Return the topology of a seed, with a further colour, with specifications and without budgets, and the formulas."""
+    """Return the topology of a seed with specifications instead of budgets, and their formulas."""
     rng, topology = Random(f"exports {seed}"), topology_of(seed)
     if rng.random() < 0.5:
         add_random_colour(rng, topology)
@@ -105,7 +106,8 @@ def compare(seed):
     for (name, formula), is_true in zip(formulas.items(), true_specs, strict=True):
         if (expected := spec_result(network, formula)) != results[name] or is_true != (expected == "holds"):
             wrong.append(f"{name}: the reference says {expected}, check {results[name]} and NuSMV {is_true}")
-    label = f"{'delivers' if all(delivers.values()) else 'loses'}; specifications: {', '.join(sorted(set(results.values())))}"
+    label = "delivers" if all(delivers.values()) else "loses"
+    label += "".join(f", {count} {result}" for result, count in sorted(Counter(results.values()).items()))
     return Outcome(label, wrong, features_of(topology))
 
 

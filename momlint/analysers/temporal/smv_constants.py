@@ -28,7 +28,7 @@ _RESERVED = frozenset(
         assert always never until until_ before before_ abort forall eventually next_a next_e next_event next_event_a
         next_event_e sequence property endpoint within whilenot assume restrict cover vunit vmode vprop default
         inherit main src dest loc colour topic failed needed broker publisher subscriber state
-        src_broker dest_broker src_hub dest_hub
+        src_broker dest_broker src_hub dest_hub has_topic
         """,
     )
 )

@@ -106,7 +106,7 @@ def render_overlay(
             f"{start} -> AG (loc = {broker} -> AX (loc = {broker} | AG loc != {broker}))"
             for broker in model.symbols.brokers
         ]
-    with_topics = any(isinstance(atom, VariableIn) and atom.variable == "topic" for atom in atomic)
+    with_topics = any(map(_names_topic, formulas))
     states = sorted({atom.broker for atom in atomic if isinstance(atom, BrokerUp)})
     spec_scope = [] if literal else [f"loc = {model.start}"]
     if spec_colours is not None and spec_colours < overlay.colours:
@@ -136,7 +136,7 @@ def render_overlay(
             for budget in budgets
             for arrival in model.arrivals_between(budget.sources, budget.dests)
         ],
-        own=[line(writer, " & ".join(spec_scope)) for line in spec_lines],
+        own=[line(writer, spec_scope) for line in spec_lines],
     )
 
 
@@ -441,13 +441,19 @@ class _Line(NamedTuple):
     formula: Formula | None
     why: str = ""
 
-    def __call__(self, writer: FormulaWriter, start: str = "") -> str:
+    def __call__(self, writer: FormulaWriter, start: Sequence[str] = ()) -> str:
         if self.formula is None:
             return f"-- {self.heading} is not rendered: {comment(self.why)}"
         text = writer.write(self.formula)
-        if start:
-            text = f"{start} -> ({text})"
+        # Only a formula that names `topic` is limited to the routes of the topics.
+        scope = [*start, "has_topic"] if _names_topic(self.formula) else start
+        if scope:
+            text = f"{' & '.join(scope)} -> ({text})"
         return f"-- {self.heading}\n{self.keyword} {text}"
+
+
+def _names_topic(formula: Formula) -> bool:
+    return any(isinstance(atom, VariableIn) and atom.variable == "topic" for atom in atoms(formula))
 
 
 def _declared_specs(
