@@ -63,6 +63,8 @@ def find(context: CheckContext) -> Iterator[Draft]:
 def transient_loops(context: CheckContext) -> LoopSummary:
     """Scan the tables for transient loops, and replay those that the finding shows."""
     overlay = context.declared_overlay
+    if context.recovery is not None and context.is_hub_routed.any():
+        overlay = context.recovery.written
     if overlay.routed is not None:
         if not overlay.heals and not overlay.delta_key.size:
             return LoopSummary.joined([])  # No broker changes a next hop.

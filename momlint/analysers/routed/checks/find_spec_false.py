@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.overlay.entries_used import only_entries
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.walk_ends import served_ends
@@ -13,6 +14,7 @@ from momlint.analysers.temporal.reading import can_check, read_spec, title
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
+from momlint.model.topology.uplinks import has_client_edges
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -36,7 +38,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
 
     names = names_of(topology)
     overlay = _with_routes_read(context.declared_overlay, names, topology.specs)
-    steps = moves(overlay)
+    steps = moves(_between_hubs(overlay) if has_client_edges(topology) and overlay.routed is None else overlay)
     walks = WalkSearch(topology, overlay, context.declared_colours)
     for spec in topology.specs:
         subject = phrase("whether-holds", title=title(spec))
@@ -44,6 +46,12 @@ def find(context: CheckContext) -> Iterator[Draft]:
         if isinstance(result, SpecFalse):
             trace = result.trace
             yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
+
+
+def _between_hubs(overlay: Overlay) -> Overlay:
+    """Drop the entries of and for the edges. `WalkSearch` follows their messages over each uplink."""
+    assert overlay.transit is not None
+    return only_entries(overlay, overlay.transit[:, None] & overlay.transit)
 
 
 def _with_routes_read(overlay: Overlay, names: SpecVocabulary, specs: Sequence[Spec]) -> Overlay:

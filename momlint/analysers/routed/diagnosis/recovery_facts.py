@@ -20,6 +20,7 @@ from momlint.analysers.routed.diagnosis.subjects import broker as broker_subject
 from momlint.analysers.routed.diagnosis.subjects import colour as colour_subject
 from momlint.analysers.routed.diagnosis.subjects import hop, missing
 from momlint.analysers.routed.overlay.arcs import NeighbourHops
+from momlint.analysers.routed.overlay.build import as_written
 from momlint.analysers.routed.overlay.detours import passing
 from momlint.analysers.routed.overlay.disconnections import disconnected_pairs
 from momlint.analysers.routed.overlay.following import entries as next_hops_at
@@ -37,6 +38,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.blame import Blamed, TableEntry
     from momlint.analysers.routed.diagnosis.causes import Causes
     from momlint.analysers.routed.diagnosis.evidence import EngineResults
+    from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
     from momlint.findings import Subject
@@ -91,6 +93,11 @@ class RecoveryFacts:
         self.causes = causes
         self.overlay = context.overlay
         self.towards = Towards(context.overlay)
+
+    @cached_property
+    def written(self) -> Overlay:
+        """Return the overlay of the tables themselves. The entries that an edge takes from its hub repeat those."""
+        return as_written(self.overlay, self.entries) if self.context.is_hub_routed.any() else self.overlay
 
     @cached_property
     def table(self) -> RecoveryTable:
@@ -269,7 +276,7 @@ class RecoveryFacts:
     @cached_property
     def dead(self) -> list[RouteFault]:
         """Return the routes that use a link or broker that has failed in their own colour."""
-        overlay = self.overlay
+        overlay = self.written
         parts = self.context.swept("dead", overlay, phrase("whether-routes-use-failures"))
         if not parts:
             return []
@@ -278,7 +285,6 @@ class RecoveryFacts:
         colour, dest, loc = overlay.keys.split(keys)
         down = overlay.failed_broker[colour, loc] | overlay.failed_broker[colour, dest]
         keep = ~down & self.known[colour] & (rows != NO_ROW)
-        keep[keep] = self.table.to[rows[keep]] == dest[keep]  # The entries for an edge repeat those for its hub.
         return _by_row(rows[keep], keys[keep])
 
     # -- MOM406 -------------------------------------------------------------------------------------------------
@@ -286,7 +292,7 @@ class RecoveryFacts:
     @cached_property
     def longer(self) -> list[RouteFault]:
         """Return the routes that deliver after a failure, but not by the shortest remaining path."""
-        overlay, packing = self.overlay, self.overlay.keys
+        overlay, packing = self.written, self.overlay.keys
         parts = self.context.swept("longer", overlay, phrase("whether-recovery-detours"))
         if not parts:
             return []
@@ -301,13 +307,11 @@ class RecoveryFacts:
                 keys.append(key)
         rows = np.array([self._entry(key)[1] for key in keys], np.int64)
         is_configured = rows != NO_ROW
-        dests = packing.dest_of(np.array(keys, np.int64))
-        is_configured[is_configured] = self.table.to[rows[is_configured]] == dests[is_configured]
         return _by_row(rows[is_configured], np.array(keys, np.int64)[is_configured])
 
     def _entry(self, key: int) -> tuple[int, int]:
         """Return the next hop and the route index of a packed routing entry."""
-        return entry(self.overlay, *self.overlay.keys.split(key))
+        return entry(self.written, *self.overlay.keys.split(key))
 
     @cached_property
     def _hops(self) -> NeighbourHops:

@@ -146,6 +146,20 @@ def build(
     return overlay, entries
 
 
+def as_written(overlay: Overlay, entries: ExpandedTables) -> Overlay:
+    """Return an overlay with only the routes of its recovery tables, and without those that edges take over hubs."""
+    assert overlay.transit is not None
+    base, hop = _without_non_transit_hops(entries.base, entries.delta_key, entries.delta_next, overlay.transit)
+    return replace(
+        overlay,
+        base=base,
+        base_row=entries.base_row,
+        delta_key=entries.delta_key,
+        delta_next=hop,
+        delta_row=entries.delta_row,
+    )
+
+
 def _with_computed_routes(topology: Topology, overlay: Overlay, routed: Collection[int] | None) -> Overlay:
     """Give an overlay without next hops its shortest paths and static routes. See `build` for `routed`."""
     overlay = replace(overlay, routed=np.zeros(overlay.n, np.bool_), attached=np.zeros((0, overlay.n), np.bool_))

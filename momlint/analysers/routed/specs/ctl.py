@@ -156,6 +156,8 @@ class _Search:
         for dest, by_dest, topics in _by_destination(self.names, formula):
             may_start = self._sources(topics)
             may_start &= ~(self.is_client | self.is_client[dest]) | (np.arange(self.n) == dest)
+            if not may_start.any():
+                continue
             for folded, colours in self._colours(by_dest):
                 if folded == TruthValue(value=True):
                     continue

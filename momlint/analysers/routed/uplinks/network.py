@@ -113,6 +113,7 @@ class UplinkNetwork:
         self._towards: dict[Target, Towards] = {}
         self._crossings: dict[tuple[int, Target, Scenario], Choices] = {}
         self._has_own_routes = cache(self._finds_own_routes)
+        self.in_core = cache(self._in_core)
 
     def attachments(self, broker: int, role: Role) -> list[Attachment]:
         """Return the ways in which a broker sends its publishers' messages, or receives those of its subscribers."""
@@ -147,7 +148,7 @@ class UplinkNetwork:
             tables.append(np.append(part.base[dest][is_compared], deltas))
         return not np.array_equal(*tables)
 
-    def in_core(self, failed: Failed) -> Failed:
+    def _in_core(self, failed: Failed) -> Failed:
         """Return the part of a failure that can change a crossing."""
         brokers = frozenset(broker for broker in failed.brokers if self.is_core[broker])
         return Failed(failed.links & self._core_links, brokers)
@@ -158,9 +159,10 @@ class UplinkNetwork:
         towards = self.towards(target)
         if model.has_recovery:
             assert colour is not None
-            key = source, target, Scenario(self.in_core(failed), colour if colour in towards.changing_colours else None)
+            failed = self.in_core(failed)
+            key = source, target, Scenario(failed, colour if colour in towards.changing_colours else None)
             if key not in self._crossings:
-                self._crossings[key] = towards.by_recovery_tables(source, colour, self.in_core(failed))
+                self._crossings[key] = towards.by_recovery_tables(source, colour, failed)
             return self._crossings[key]
         if any(failed) and not model.replaces_tables:
             normal = self.crossings(source, target, Scenario(NOTHING_FAILED))
