@@ -69,18 +69,41 @@ def test_a_fleet_without_topics_gets_one_finding():
     assert codes(checked(without_topics)).count("MOM308 error") == 1
 
 
+def with_routing(keys):
+    return LINKED.replace("zenoh", f"zenoh, {keys}").replace("failures: {tolerate: single-link}\n", "")
+
+
+@pytest.mark.every_case
 @pytest.mark.parametrize(
-    "text",
+    ("keys", "advice"),
     [
-        LINKED.replace("zenoh", "zenoh, static_rows: withdraw, tables: {east: {mill: [mill]}}"),
-        LINKED + "specs: [{ctl: AF (loc = dest)}]\n",
+        ("static_rows: withdraw, tables: {east: {mill: [mill]}}", None),
+        ("tables: {mill: {east: ['*']}}", None),
+        ("tables: {office: {east: [mill]}, east: {mill: [mill]}}", "name its hubs instead"),
+        ("tables: {office: {east: [west]}, east: {office: [west]}}", "routes for `west`: correct them"),
     ],
-    ids=["tables", "specs"],
+    ids=["withdrawn", "table of the edge", "row for the edge", "rows for the hub"],
 )
-def test_an_unchecked_combination_gets_no_proof(text):
-    report = checked(text)
-    assert [finding.code for finding in report.findings if "uplinks: best" in finding.help] == ["MOM901"]
-    assert not verdict(report).startswith("Proved")
+def test_a_message_for_an_edge_follows_the_rows_for_its_hub(keys, advice):
+    errors = [finding for finding in checked(with_routing(keys)).findings if finding.severity == "error"]
+    assert [(finding.code, advice in finding.help) for finding in errors] == ([("MOM308", True)] if advice else [])
+
+
+def test_tables_need_rows_only_for_the_hubs():
+    text = with_routing("protocol: tables, tables: {office: {east: [east], west: [west]}}").replace(
+        "product: zenoh", "uplinks: one"
+    )
+    assert verdict(checked(text)).startswith("Proved")
+    (finding,) = checked(text.replace(", west: [west]", "")).findings
+    assert finding.help.endswith("give `office` a route for `west`")
+
+
+def test_a_plan_of_an_earlier_release_has_rows_for_the_edge_and_is_proved():
+    write({"topology.yaml": LINKED.replace("zenoh", "zenoh, uplinks: best")})
+    run("plan", "topology.yaml", "--in-place")
+    planned = Path("topology.yaml").read_text()
+    assert "to: mill" in planned
+    assert verdict(checked(planned.replace(", uplinks: best", ""))).startswith("Proved")
 
 
 @pytest.mark.parametrize("option", ["--ignore=MOM308", "--select=MOM303,MOM502,MOM503"])
@@ -126,16 +149,16 @@ def test_the_diagram_shows_the_lost_route():
 
 
 @pytest.mark.slow
-def test_certificates_models_and_plans_say_what_they_omit(capsys):
-    write({"topology.yaml": LINKED})
-    run("check", "topology.yaml", "--certificate", "proof.json")
-    code, text = run("verify", "proof.json")
-    assert code == 0
-    assert "not covered: uplinks other than the best" in " ".join(text.split())
-    assert "uplinks" in run("render", "topology.yaml", "--to", "smt2")[1].splitlines()[1]
-    assert run("plan", "topology.yaml", "--in-place")[0] == 0
-    assert "cannot prove it with `uplinks: one`" in capsys.readouterr().err
-    assert [run("check", "topology.yaml")[0], run("trace", *ROUTE)[0], run("why", *ROUTE)[0]] == [3, 3, 3]
+def test_certificates_say_what_they_omit_and_plans_keep_the_proof():
+    write({"topology.yaml": SLOW.replace("normal: 10", "normal: 99")})
+    for uncovered in ("uplinks other than the best", "the paths from and to edges"):
+        run("check", "topology.yaml", "--certificate", "proof.json")
+        code, text = run("verify", "proof.json")
+        assert code == 0
+        assert f"not covered: {uncovered} and `max_latency_ms`" in " ".join(text.split())
+        assert run("plan", "topology.yaml", "--in-place")[0] == 0
+    assert "to: mill" not in Path("topology.yaml").read_text()
+    assert [run("check", "topology.yaml")[0], run("trace", *ROUTE)[0], run("why", *ROUTE)[0]] == [0, 0, 0]
 
 
 @pytest.mark.parametrize(("text", "is_protected"), [(APART, False), (LINKED, True)], ids=["apart", "linked"])

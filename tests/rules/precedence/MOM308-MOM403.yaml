@@ -1,0 +1,12 @@
+momlint: 1
+brokers: {office: , east: , west: , depot: , mill: {transit: false}}
+links: [[office, east], [office, west], [east, west], [office, depot], [mill, east], [mill, west]]
+routing: {product: qpid}
+topics:
+  flour: {publishers: [office], subscribers: [mill, east]}
+failures:
+  colours: {green: [], red: [office--east]}
+  recovery:
+    office:
+      - {to: east, via: east, except: []}
+      - {to: west, via: west, except: []}

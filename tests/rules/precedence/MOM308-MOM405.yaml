@@ -1,0 +1,11 @@
+momlint: 1
+brokers: {office: , east: , west: , depot: , mill: {transit: false}}
+links: [[office, east], [office, west], [east, west], [office, depot], [mill, east], [mill, west]]
+routing: {product: qpid}
+topics:
+  flour: {publishers: [office], subscribers: [mill, east]}
+failures:
+  colours: {green: []}
+  recovery:
+    office:
+      - {to: west, via: west, except: []}
