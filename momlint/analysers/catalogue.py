@@ -21,7 +21,7 @@ from momlint.base.errors import InternalError
 from momlint.base.faults import reasons_by_kind
 from momlint.base.phrasing import phrases_in, reason_of
 from momlint.findings import RENAMED_RULES, Severity
-from momlint.findings.meaning import Meaning
+from momlint.findings.meaning import CUSTOM_MEANINGS, Meaning
 
 if TYPE_CHECKING:
     from momlint.findings import Draft, Finding, Problem
@@ -91,7 +91,7 @@ class Rule:
     yields_to: Mapping[str, frozenset[str]]
     file: str = "topology.yaml"
     mend: str = ""
-    meanings: Mapping[str, Meaning] = field(default_factory=lambda: {"": Meaning()})
+    meanings: Mapping[str, Meaning] = field(default_factory=lambda: CUSTOM_MEANINGS)
     #: For a rule about changes: the revision that `bad` and `good` are compared with. They hold only the edited files.
     base: str = ""
     #: Each kind is described like a rule, with this rule's code and its own name as the id.

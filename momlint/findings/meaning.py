@@ -91,3 +91,14 @@ class Meaning(NamedTuple):
         if self.role is not FindingRole.FAULT:
             return self
         return self._replace(refutes=frozenset(), doubts=frozenset(), link=None, accepted_as="")
+
+
+#: What the findings of a custom rule mean, by their reason. A tie withholds the proof of the routes that it concerns.
+CUSTOM_MEANINGS = {
+    "": Meaning(),
+    "tie-breaks-rule": Meaning(
+        fault="custom rule that depends on a tie",
+        faults="custom rules that depend on a tie",
+        doubts=frozenset({Property.DELIVERY}),
+    ),
+}

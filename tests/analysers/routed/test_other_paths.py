@@ -1,4 +1,4 @@
-"""Tests specifications, custom rules, withdrawn rows and plans on the paths that the order of `brokers` does not give."""
+"""Tests specifications, custom rules, withdrawn rows and plans on paths other than the first shortest one."""
 
 import re
 from pathlib import Path

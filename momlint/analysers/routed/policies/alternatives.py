@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.routed.uplinks.walks import WalkSearch, brokers_of
-from momlint.findings import Witness
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Severity, Witness
 from momlint.model.topology.uplinks import has_client_edges, required_topics
 
 if TYPE_CHECKING:
+    from momlint.analysers.custom_rules.form import CustomRule
     from momlint.analysers.routed.budgets.longest import Choices
     from momlint.analysers.routed.diagnosis.context import CheckContext
 
@@ -35,6 +38,13 @@ class OtherPath(NamedTuple):
         tie = " on an equally short path" if self.needs_tie else ""
         uplinks = f" if {self.uplinks}" if self.uplinks else ""
         return f"{fault}{tie}{uplinks}{context.unnamed(self.colour)}"
+
+
+def with_tie(policy: CustomRule, draft: Draft, *, needs_tie: bool) -> Draft:
+    """Lower an error that needs a tie to a warning that withholds the proof. A milder finding stays as it is."""
+    if not needs_tie or policy.rule.severity is not Severity.ERROR:
+        return draft
+    return replace(draft, message=phrase("tie-breaks-rule", fault=draft.message), warned=True)
 
 
 def other_paths(

@@ -15,7 +15,7 @@ import numpy as np
 
 from momlint.analysers.routed.checks import find_hop_budget_exceeded
 from momlint.analysers.routed.overlay.needs import Needs
-from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths
+from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths, with_tie
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
 from momlint.analysers.routed.uplinks.network import first_path
 from momlint.analysers.routed.uplinks.walks import brokers_of
@@ -78,7 +78,7 @@ def _over_other_paths(policy: CustomRule, restricted: CheckContext, reported: se
     for name, paths in paths_of.items():
         path = min(paths, key=lambda path: (path.needs_tie, -len(path.brokers), path.colour))
         witness = path.witness(restricted)
-        yield Draft(
+        draft = Draft(
             policy.code,
             place_of(restricted, name or None),
             _message(policy, name, witness),
@@ -88,8 +88,8 @@ def _over_other_paths(policy: CustomRule, restricted: CheckContext, reported: se
             witness=witness,
             affected=Affected((name,) if name else ()),
             related=restricted.colour_defined(witness),
-            warned=path.needs_tie,
         )
+        yield with_tie(policy, draft, needs_tie=path.needs_tie)
 
 
 def _long_paths(choices: Choices, most: int) -> list[tuple[int, ...]]:

@@ -22,7 +22,7 @@ from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths
+from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths, with_tie
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of, subject
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.uplinks.walks import brokers_of
@@ -84,12 +84,12 @@ def _over_other_paths(
     for broker, paths in sorted(paths_to.items()):
         path = min(paths, key=lambda path: (path.needs_tie, path.colour))
         topics = tuple(dict.fromkeys(other.topic for other in paths if other.topic))
-        yield replace(
+        draft = replace(
             _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
             label=path.label("leaves the allowed brokers", restricted),
             affected=Affected(topics),
-            warned=path.needs_tie,
         )
+        yield with_tie(policy, draft, needs_tie=path.needs_tie)
 
 
 def _paths_outside(choices: Choices, is_outside: list[bool]) -> list[tuple[int, ...]]:

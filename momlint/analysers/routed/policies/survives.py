@@ -20,6 +20,7 @@ from momlint.analysers.routed.checks import (
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
+from momlint.analysers.routed.policies.alternatives import with_tie
 from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft
@@ -61,7 +62,7 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
         drafts += UplinkFindings(covered, covered.model).losses()
     for draft in drafts:
         is_tie = draft.warned or draft.code == "MOM307"
-        yield replace(_at_first_topic(policy, covered, draft, requirement), warned=is_tie)
+        yield with_tie(policy, _at_first_topic(policy, covered, draft, requirement), needs_tie=is_tie)
 
 
 def _with_covered_colours(restricted: CheckContext, promise: Tolerate) -> CheckContext:
