@@ -39,8 +39,7 @@ def decide_spec(
     """Decide whether the specification `text` holds in every initial state of its model.
 
     `timeout` is in seconds, or None. Pass `moves` to reuse them across specifications. An invalid specification is
-    returned as a `SpecError`. Without `walks`, the path model has only the overlay's paths between brokers that keep
-    their clients.
+    returned as a `SpecError`. Without `walks`, the path model has only the overlay's paths, and no failover.
     """
     from momlint.analysers.solving.limits import GaveUp
 
@@ -54,7 +53,7 @@ def decide_spec(
             from momlint.analysers.routed.specs.alternatives import refute_alternatives
             from momlint.analysers.routed.specs.ctl import decide_walks
 
-            result = decide_walks(overlay, names, formula, deadline, moves, () if walks is None else walks.is_client)
+            result = decide_walks(overlay, names, formula, deadline, moves, None if walks is None else walks.is_client)
             if walks is None or not isinstance(result, SpecTrue):
                 return result
             trace = refute_alternatives(walks, names, formula)

@@ -70,11 +70,11 @@ def decide_walks(
     formula: Formula,
     deadline: float | None = None,
     moves: Moves | None = None,
-    is_client: Sequence[bool] = (),
+    is_client: Sequence[bool] | None = None,
 ) -> SpecResult:
     """Decide whether a formula holds on the overlay's paths.
 
-    This skips the messages whose clients fail over, and those between a broker that `is_client` of a hub and another.
+    With `is_client`, this skips the messages whose clients fail over, and those from and to the marked brokers.
 
     Raises `GaveUp` after `deadline`, a `cpu_seconds` value. `moves` may be precomputed.
     """
@@ -129,13 +129,19 @@ class _Search:
     """Finds the first initial state of the path model in which a formula is false."""
 
     def __init__(
-        self, overlay: Overlay, names: SpecVocabulary, deadline: float | None, moves: Moves, is_client: Sequence[bool]
+        self,
+        overlay: Overlay,
+        names: SpecVocabulary,
+        deadline: float | None,
+        moves: Moves,
+        is_client: Sequence[bool] | None,
     ) -> None:
         self.n = overlay.n
         self.moves = moves
         self.names = names
         self.down = overlay.failed_broker
         self.deadline = deadline
+        self._takeover = {} if is_client is None else names.takeover
         self.is_client = np.array(is_client or [False] * overlay.n)
         self.publishers_move, self.subscribers_move = (self._moving(role) for role in ROLES)
         self._moves_publishers = np.asarray(self.publishers_move.any(axis=1))
@@ -143,8 +149,8 @@ class _Search:
     def _moving(self, role: Role) -> NDArray[np.bool_]:
         """Mark the brokers whose publishers or subscribers are at a failover target in each colour (bool[C, N])."""
         moving = np.zeros_like(self.down)
-        for home in self.names.takeover:
-            targets = list(targets_of(self.names.takeover, home, role))
+        for home in self._takeover:
+            targets = list(targets_of(self._takeover, home, role))
             moving[:, home] = self.down[:, home] & ~self.down[:, targets].all(axis=1)
         return moving
 

@@ -338,7 +338,7 @@ def test_any_byte_damaged(tmp_path_factory: pytest.TempPathFactory, rng: random.
 
 def test_no_certificate_at_all(folder: Path, run: Run) -> None:
     path = folder / "proof.cert"
-    for data in (b"", b"\n", b"momlint: 1\n", b"\xff\xfe\0\0", PLANNED.encode(), b'{"momlint-certificate": 6}\n'):
+    for data in (b"", b"\n", b"momlint: 1\n", b"\xff\xfe\0\0", PLANNED.encode(), b'{"momlint-certificate": 7}\n'):
         path.write_bytes(data)
         refused(run, "this is not a certificate")
     path.write_text(sealed(['{"momlint-certificate": 1}']))

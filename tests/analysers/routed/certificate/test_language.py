@@ -35,6 +35,7 @@ topics:
 TABLES = "routing:\n  protocol: tables\n  tables: {1: {2: [3]}, 2: {3: [3]}}\n"
 #: A static route from 1 to 3 via 4, in addition to computed next hops.
 STATIC = "routing:\n  tables: {1: {4: [3]}}\n"
+TIES = "; not covered: other equally short paths"
 SMALLEST = ", on shortest paths, with ties broken by the smallest next hop"
 
 
@@ -92,14 +93,14 @@ CASES = {
     # Broker 1 reaches 3 via 4, although the tie-break would choose 2.
     "static rows stay": Case(
         coloured("2--3", STATIC),
-        f"messages arrive for 1 broker pair in each of 2 failure scenarios{SMALLEST} to 3 of 4 brokers",
+        f"messages arrive for 1 broker pair in each of 2 failure scenarios{SMALLEST} to 3 of 4 brokers{TIES}",
         "b: [2--3]",
         "b: [1--4]",
         "in scenario `b` messages from ",
     ),
     "static rows are withdrawn": Case(
         coloured("1--4", STATIC + "  static_rows: withdraw\n"),
-        f"messages arrive for 1 broker pair in each of 2 failure scenarios{SMALLEST} to 3 of 4 brokers",
+        f"messages arrive for 1 broker pair in each of 2 failure scenarios{SMALLEST} to 3 of 4 brokers{TIES}",
         "static_rows: withdraw",
         "static_rows: keep",
         "in scenario `b` messages from `1` to `3` do not arrive at the claimed cost",
@@ -109,7 +110,7 @@ CASES = {
         coloured("3--4", "routing: {after_failure: keep}\n"),
         "messages arrive for 1 broker pair "
         "in each of 2 failure scenarios, on shortest paths to 2 of 4 brokers, with ties broken by the smallest next "
-        "hop to 2 of 4 brokers",
+        f"hop to 2 of 4 brokers{TIES}",
         "b: [3--4]",
         "b: [1--2]",
         "in scenario `b` messages from ",
@@ -147,7 +148,7 @@ CASES = {
         + STATIC
         + "  static_rows: withdraw\ngroups: {duct: [1--4], bank: [2--3]}\nfailures: {tolerate: {groups: 1}}\n",
         f"messages arrive for 1 broker pair in normal operation and "
-        f"in each of 2 tolerated failures{SMALLEST} to 3 of 4 brokers",
+        f"in each of 2 tolerated failures{SMALLEST} to 3 of 4 brokers{TIES}",
         "static_rows: withdraw",
         "static_rows: keep",
         "while `1--4` is down, messages from `1` to `3` do not arrive at the claimed cost",

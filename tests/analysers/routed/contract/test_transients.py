@@ -262,6 +262,7 @@ def test_the_reductions_count_the_destinations_that_may_loop() -> None:
     for seed in range(1000 if ALL else 12):
         rng = random.Random(f"reduced transients {seed}")
         topology = random_topology(rng, colours=True, edges=True, costs=True, recovery=False, tables=False, keep=False)
+        topology["routing"].pop("uplinks", None)  # The reference has one table for each choice of uplinks.
         findings = checked(topology, is_reduced=True).findings
         counts.append(sum(finding.data["destinations"] for finding in findings if finding.code == "MOM407"))
         assert counts[-1] == sum(len(change.looping(failed=False)) for _, change in changes(RoutedNetwork(topology))), (

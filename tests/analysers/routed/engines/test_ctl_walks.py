@@ -12,6 +12,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from momlint.analysers.routed.forwarding_rules import forwarding_rules
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.moves import moves
 from momlint.analysers.routed.smt.engine import SmtEngine
@@ -141,7 +142,9 @@ def check_against_definition(
     answer = decide_spec(overlay, names, content, logic)  # type: ignore[arg-type]
     assert not isinstance(answer, SpecError), (content, answer)
     assert isinstance(answer, SpecTrue if not failing else SpecFalse), (content, answer, failing[:1])
-    script = violation_script(overlay, names, moves(overlay), read_spec(names, content, logic)[0])
+    script = violation_script(
+        overlay, names, moves(overlay), forwarding_rules(None), read_spec(names, content, logic)[0]
+    )
     assert SmtEngine().is_satisfiable(script) == bool(failing), content
     if isinstance(answer, SpecFalse):
         trace = answer.trace
