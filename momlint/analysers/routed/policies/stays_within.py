@@ -102,7 +102,9 @@ def _paths_outside(choices: Choices, is_outside: list[bool]) -> list[tuple[int, 
         path_to.setdefault(own[position + 1], own[: position + 2])
     waiting = list(path_to)
     for broker in waiting:
-        for arc in () if is_outside[broker] else choices.steps[broker]:
+        if is_outside[broker]:
+            continue
+        for arc in choices.steps[broker]:
             if arc.head not in path_to:
                 path_to[arc.head] = (*path_to[broker], arc.head)
                 waiting.append(arc.head)

@@ -185,13 +185,15 @@ class UplinkSearch:
             if (crossing.first is not None) != by_tie:
                 continue
             astray = lost_arcs(crossing.choices) if by_tie else crossing.choices.own_path()
-            for scenario in crossing.scenarios if astray is not None else ():
+            if astray is None:
+                continue
+            for scenario in crossing.scenarios:
                 failed = scenario.failed
                 ends = self._distinct(firsts, "publishers", failed), self._distinct(lasts, "subscribers", failed)
                 for first, last in product(*ends):
                     others = self._network.ends(first.broker, last.broker, failed)
                     if first.broker != last.broker and any(self._network.are_joined(*pair, failed) for pair in others):
-                        yield Example(UplinkPath(first, last, None, astray or ()), scenario, needs_tie=by_tie)
+                        yield Example(UplinkPath(first, last, None, astray), scenario, needs_tie=by_tie)
 
     def _distinct(self, attachments: Sequence[Attachment], role: Role, failed: Failed) -> list[Attachment]:
         """Return enough working attachments to stand for each set of hubs that their brokers can still use."""

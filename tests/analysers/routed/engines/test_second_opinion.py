@@ -3,7 +3,8 @@
 import pytest
 
 import momlint
-from momlint.analysers.routed.budgets import failures, model, ties, twins
+from momlint.analysers.routed.budgets import failures, model, twins
+from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.checks import find_failure_not_tolerated
 from momlint.analysers.routed.graph import stubs
 from momlint.analysers.routed.overlay import build, latency
@@ -68,7 +69,7 @@ def no_failures(topology):
 BUGS = {
     "healing overrides static rows": (STATIC, (build, "_with_static_routes", lambda _, overlay, __: overlay)),
     "the last takeover target wins": (FAILOVER, (latency, "placed", at_last_target)),
-    "no tie loses a message": (SQUARE + "routing: {tables: {c: {a: [d]}}}\n", (ties, "_lost_path", lambda _: None)),
+    "no tie loses a message": (SQUARE + "routing: {tables: {c: {a: [d]}}}\n", (Choices, "lost_path", lambda _: None)),
     "static rows need no failures": (STATIC, (implied, "implied_failures", no_failures)),
     "failover needs no failures": (FAILOVER, (implied, "failover_failures", no_failures)),
     "targets never fail too": (

@@ -160,7 +160,7 @@ def test_own_specifications() -> None:
         OwnSpec("wrong", "ctl", "loc = 9"),
     ]
     walk = render_overlay(overlay, names, specs=specs)
-    assert "-- arrives\nSPEC loc = src -> ((topic = t) -> (AF (loc = dest)))\n" in walk
+    assert "-- arrives\nSPEC loc = src & has_topic -> ((topic = t) -> (AF (loc = dest)))\n" in walk
     assert "-- wrong is not rendered: unknown broker `9`\n" in walk
     assert "publisher" not in walk
     takeover = render_takeover(names, specs=specs)
