@@ -34,6 +34,7 @@ topics:
 def test_entries_can_be_added_in_any_order(seed):
     rng = Random(seed)
     topology = random_topology(rng, edges=True, static_rows=True, colours=True, tables=False, recovery=False)
+    topology["routing"].pop("uplinks", None)  # The reference has one table for each choice of uplinks.
     text, expected = text_of(topology), RoutedNetwork(topology)
     names = list(expected.brokers)
     overlay = build_overlay(context_of(text).topology, routed=())
