@@ -10,7 +10,7 @@ from itertools import combinations, product
 from typing import NamedTuple
 
 from tests.reference.bridged_flow import MAX_GROWTH, Network, connection_of, exact, first_up
-from tests.reference.bridged_topics import OTHER, SEPARATORS, Filter, Renaming, example_topics, link_filters
+from tests.reference.bridged_topics import OTHER, Filter, Renaming, example_topics, link_filters
 
 ROLES = "publishers", "subscribers"
 #: The kinds of fault that are warnings. All kinds withhold the proof.
@@ -120,7 +120,7 @@ class Reference:
         topics += sorted({renaming.strip * MAX_GROWTH + OTHER for renaming in self.renamings if renaming.strip})
         # Brokers reserve the topics that start with a dollar, so those count only if the file names one.
         if any(topic.startswith("$") for topic in topics):
-            topics += [f"${OTHER}", SEPARATORS[self.syntax].join([f"${OTHER}", OTHER])]
+            topics += [f"${topic}" for topic in topics if topic.startswith(OTHER)]
         return topics
 
     @cached_property
@@ -193,13 +193,11 @@ class Reference:
                 yield Requirement(publisher, subscriber, topic, loss="partial-loss")
 
     def _has_in_common(self, publisher, subscriber, topic):
-        """Match a topic as the clients write it. An item with its own `syntax` is written as its broker stores it."""
+        """Match a topic at its publisher's broker. An item with its own `syntax` gets no prefix there."""
         if publisher.has_prefix and subscriber.has_prefix:
             return subscriber.filter.matches(topic)
-        name = self.normal.stored(publisher, "publishers", topic)
-        # Any other filter means the same at the publisher's broker, where it has the prefix of that broker.
-        at_publisher = subscriber._replace(home=publisher.home)
-        return any(self.normal.filter_of(client).matches(name) for client in (subscriber, at_publisher))
+        at_publisher = self.normal.filter_of(subscriber._replace(home=publisher.home))
+        return at_publisher.matches(self.normal.stored(publisher, "publishers", topic))
 
     def _would_match(self, publisher, subscriber, topic, renamings):
         """Return whether a subscription would match a topic that had its prefix replaced like another topic."""

@@ -405,3 +405,32 @@ def test_a_split_takeover_separates_the_ends_of_a_shared_route(forwarded, expect
     failures = {"colours": {"red": ["shop"]}, "takeover": takeover}
     links = link("hq", "shop"), link("hq", "west"), link("east", "west", forwarded)
     assert result(*links, topics=topics, failures=failures) == expected
+
+
+def test_a_wildcard_subscriber_creates_demand_for_a_forbidden_topic():
+    topics = {
+        "line/speed": {"publishers": ["plant"]},
+        "line/recipe": {"publishers": ["lab"], "never": ["cloud"]},
+        "line/+": {"subscribers": ["cloud"]},
+    }
+    assert result(link("plant", "cloud"), link("lab", "cloud", demand_hops=1), topics=topics) == LEAKED
+
+
+def test_a_wildcard_subscriber_gets_the_duplicates_of_an_entry_that_shares_no_publishers():
+    topics = {
+        "line/speed": {"publishers": ["plant"]},
+        "line/alarm": {"publishers": ["lab"], "subscribers": ["plant"], "arrives_as": "line/alarm"},
+        "line/+": {"subscribers": ["cloud"]},
+    }
+    links = link("plant", "cloud"), link("lab", "plant"), link("lab", "cloud")
+    assert result(*links, topics=topics) == ("not-proved", ["MOM804 warning"])
+
+
+def test_the_overlaps_of_an_entry_are_one_subscription():
+    topics = {
+        "line/speed": {"publishers": ["plant"]},
+        "line/+": {"publishers": ["lab"]},
+        "line/#": {"publishers": ["hub"], "subscribers": ["cloud"]},
+    }
+    links = link("plant", "hub"), link("lab", "hub"), link("hub", "cloud", demand_hops=1, per_subscription=True)
+    assert result(*links, topics=topics) == PROVED

@@ -522,6 +522,12 @@ def _declared_topics(topology: Topology) -> Sequence[Topic]:
     return () if topology.partial_topics else topology.topics
 
 
+def overlapping_filter(topology: Topology, key: str) -> str | None:
+    """Return the filter of the written entry, if resolution has made the entry `key` for one of its overlaps."""
+    sharing = topology.sharing.get(key)
+    return None if sharing is None or sharing.source is None else sharing.subscribed
+
+
 def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tuple[Need, ...]]:
     """Return the publications and the subscriptions, from ``topics``, ``publications`` and ``subscriptions``."""
     published, wanted = [], []
@@ -533,14 +539,19 @@ def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tu
         return Need(broker, pattern, name, place, others)
 
     topics = _declared_topics(topology)
+    # An entry for an overlap has only a part of its subscribers' filter. The rest can also create demand, or get copies
+    # of an entry that shares no publishers.
+    needs_whole_filters = any(link.demand_hops is not None for link in topology.links)
+    needs_whole_filters |= any(topic.arrives_as for topic in topics)
     for topic in topics:
         read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
         for broker in topic.publishers:
             publication = need(broker, topic.filter, topic.place, read)
             published.append(publication._replace(name=topic.name, entry=topic.name))
+        other_filter = topic.arrives_as or (needs_whole_filters and overlapping_filter(topology, topic.name))
         for broker, place in topic.subscriber_places():
-            text = topic.arrives_as or topic.filter
-            new_need = need(broker, text, place, language.filter if topic.arrives_as else read)
+            text = other_filter or topic.filter
+            new_need = need(broker, text, place, language.filter if other_filter else read)
             name = topic.name if topic.publishers else text
             wanted.append(new_need._replace(name=name, required=bool(topic.publishers), entry=topic.name))
         for queue in topic.queues:

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TopicSets, whole
-from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.form import Need, Relay, overlapping_filter
 from momlint.analysers.bridged.model.moves import Moves
 from momlint.analysers.bridged.model.parts import TopicPart
 from momlint.findings import Place
@@ -259,8 +259,11 @@ class Requirement(NamedTuple):
         """Yield the subscriptions of the subscribers. They create demand on the links that forward only on demand."""
         if self.subscription is not None:
             return  # The topology already has these subscriptions.
+        written = overlapping_filter(relay.topology, self.label)
         for broker, place, queue, _ in self.with_picks().subscribers:
-            if queue is None:
+            if written is not None:
+                patterns = [relay.language.filter(relay.topology.brokers[broker].prefix + written)]
+            elif queue is None:
                 patterns = [self.arriving(relay, broker) or self.published(relay, broker)]
             else:
                 patterns = [pattern for pattern, denies in queue_filters(relay, queue) if not denies]

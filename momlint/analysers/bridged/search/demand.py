@@ -149,7 +149,8 @@ class SubscriptionCounter:
         if self._left < 0:
             raise TooLarge
         relay, broker = self._relay, place[0]
-        needs = [need for need in relay.wanted_at.get(broker, ()) if self._meets(place, need)]
+        # The entries for the overlaps of one entry all have its subscription.
+        needs = {(need.pattern, need.place) for need in relay.wanted_at.get(broker, ()) if self._meets(place, need)}
         distances = [0] * (1 if relay.topology.brokers[broker].external else len(needs))
         carried: set[tuple[int, Rewritten]] = set()
         for passed in self._steps[place]:
