@@ -255,8 +255,8 @@ def test_user_specifications_are_rendered(run: Run) -> None:
     assert walk == run("render", "own.yaml", "--to", "smv").out
     assert "-- arrives" in walk
     assert "-- comes-back is not rendered: it needs --model takeover" in walk
-    # The user's specification fails while broker 1 is down. The generated ones exempt failed brokers.
-    assert smv_verdicts(walk) == [*[True] * 5, False]
+    # While broker 1 is down, its clients send and receive at the failover target.
+    assert smv_verdicts(walk) == [True] * 6
     for shape in ((), ("--literal",)):
         takeover = run("render", "own.yaml", "--to", "smv", "--model", "takeover", *shape).out
         assert "-- comes-back" in takeover

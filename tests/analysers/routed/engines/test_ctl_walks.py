@@ -276,7 +276,8 @@ def check_by_nusmv(program: str, overlay: Overlay, names: SpecVocabulary, conten
     specs = [OwnSpec(None, logic, formula) for formula in content]  # type: ignore[arg-type]
     rendered = render_overlay(overlay, names, specs=specs, loops=False, all_pairs=True)
     keyword = "SPEC" if logic == "ctl" else "LTLSPEC"
-    raw = "".join(f"{keyword} loc = src -> ({formula})\n" for formula in content)
+    scope = "loc = src & has_topic" if "has_topic" in rendered else "loc = src"
+    raw = "".join(f"{keyword} {scope} -> ({formula})\n" for formula in content)
     rendered = re.sub(r"^SPEC \(src = .*-> AF .*\n", "", rendered, flags=re.MULTILINE)
     answers = run(program, rendered + raw, traces=False)
     assert len(answers) == 2 * len(content)
