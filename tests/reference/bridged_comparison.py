@@ -52,9 +52,10 @@ def text_of(document):
 
 
 def check(document, *, reduced=False):
-    """Check a file. Skip the searches for corrections and for MOM501, which are slow and decide no verdict."""
+    """Check a file. Skip the slow searches for corrections, root causes and MOM501, which decide no verdict."""
     with forced_reductions() if reduced else nullcontext(), pytest.MonkeyPatch.context() as patch:
         patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
+        patch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
         return momlint.check_text(text_of(document), "topology.yaml", ignore=["MOM501"])
 
 
