@@ -104,6 +104,8 @@ def _wrong_results(network, faults, report):
             continue  # MOM503 replaces MOM506 if the colour cuts every route. It doubts all requirements.
         if "MOM402" in codes and result == "doubted" and faults[topic] & REFUTING == {"cut"}:
             continue  # MOM402 leaves every requirement unchecked. Only some cuts refute it beforehand.
+        if result == "fails" and faults[topic] == {"core-cut"} and topic in _topics_named(report, "MOM304"):
+            continue  # A row over a missing link is an error for the cut routes that this link would join.
         if result != expected:
             yield f"{topic}: {result}, but the reference finds {sorted(faults[topic])}"
 

@@ -72,6 +72,19 @@ def test_a_colour_for_normal_operation_does_not_hide_an_idle_takeover():
     assert "MOM205" in {finding.code for finding in checked(topology).findings}
 
 
+def test_an_unprotected_edge_that_keeps_a_dead_end_of_the_core_is_not_cut_off():
+    topology = {
+        "momlint": 1,
+        "brokers": {"oslo": {}, "bern": {}, "rome": {}, "ship": {"transit": False}},
+        "links": [{"between": ends} for ends in (["oslo", "bern"], ["oslo", "ship"], ["rome", "ship"])],
+        "failures": {"tolerate": {"links": 1}, "unprotected": ["ship"]},
+        "topics": {"position": {"publishers": ["ship"], "subscribers": ["oslo"]}},
+    }
+    codes = {finding.code for finding in checked(topology).findings}
+    assert "MOM510" in codes
+    assert "MOM902" not in codes
+
+
 def long_form(text):
     """Expand the few short forms that the examples of the rules use."""
     topology = yaml.safe_load(text)

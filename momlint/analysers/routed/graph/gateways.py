@@ -141,14 +141,28 @@ class GatewayCuts:
             yield _Ways([*filter(failed.isdisjoint, direct), *_through_core(first, last, parts)], np.array([pair]))
 
     def _of_single_leaves(self, parts: Parts) -> Iterator[_Ways]:
-        """Yield the attachments of each protected leaf, with its pairs that depend on them."""
-        unprotected = (None, None) if self._ends is None else (self._ends.sources, self._ends.dests)
-        for side, is_unprotected in zip((self._sources, self._dests), unprotected, strict=True):
+        """Yield the attachments of each leaf, with its pairs that depend on them. Omit those whose loss is exempt."""
+        for side, is_exempt in zip((self._sources, self._dests), self._exempt_leaves(), strict=True):
             for leaf in side.uplinks:
-                if is_unprotected is not None and is_unprotected[leaf]:
+                if is_exempt[leaf]:
                     continue
                 access, pairs = self._access(side, leaf, parts, frozenset()), side.pairs_of([leaf])
                 yield _Ways([stoppers for _, stoppers in access], pairs[~self._is_direct[pairs]])
+
+    def _exempt_leaves(self) -> tuple[NDArray[np.bool_], NDArray[np.bool_]]:
+        """Mark the unprotected sources and destinations that the loss of all their attachments cuts off.
+
+        A link to a dead end of the core is no attachment, but it still joins a leaf to the core.
+        """
+        overlay = self._overlay
+        assert overlay.transit is not None
+        if self._ends is None:
+            return np.zeros(overlay.n, np.bool_), np.zeros(overlay.n, np.bool_)
+        is_dead_end = self._ends.core & ~overlay.transit
+        sources, dests = self._ends.sources.copy(), self._ends.dests.copy()
+        sources[overlay.arc_tail[is_dead_end[overlay.arc_head]]] = False
+        dests[overlay.arc_head[is_dead_end[overlay.arc_tail]]] = False
+        return sources, dests
 
     def _of_alike_pairs(self, pairs: NDArray[np.intp], parts: Parts, failed: Set[int]) -> Iterator[_Ways]:
         """Yield the ways of some pairs without a direct link, once for all pairs whose ends are alike."""
