@@ -15,6 +15,7 @@ from itertools import combinations
 from pathlib import Path
 from random import Random
 from typing import NamedTuple
+from unittest.mock import patch
 
 import yaml
 
@@ -43,16 +44,21 @@ class _Dumper(yaml.CSafeDumper):
         return True
 
 
+def without_root_causes():
+    """Skip the search for root causes. It decides no verdict, and repeats the check of a faulty file many times."""
+    return patch("momlint.lint.causes.search._MAX_CAUSES", 0)
+
+
 def checked(topology, engine="graph", *, is_reduced=False):
     """Return the report of `check`."""
-    with forced_reductions() if is_reduced else nullcontext():
+    with forced_reductions() if is_reduced else nullcontext(), without_root_causes():
         return momlint.check_text(text_of(topology), "topology.yaml", engine=engine)
 
 
 def command(*arguments):
     """Run momlint in this process, and return its exit code and its output."""
     out, err = (io.TextIOWrapper(io.BytesIO(), encoding="utf-8", write_through=True) for _ in range(2))
-    with redirect_stdout(out), redirect_stderr(err):
+    with redirect_stdout(out), redirect_stderr(err), without_root_causes():
         code = main([*map(str, arguments)])
     return Ran(code, *(stream.buffer.getvalue().decode() for stream in (out, err)))
 

@@ -19,13 +19,19 @@ from momlint.tools.view.gathering import gather
 from momlint.tools.view.showing import faults_in
 from tests.reference.routed import NORMAL, REFUTING, RoutedNetwork, Scenario
 from tests.reference.routed_generator import edited, elements_of, sound_topology
-from tests.reference.routed_series import text_of
+from tests.reference.routed_series import text_of, without_root_causes
 from tests.support.budget import ALL
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]
 
 SEEDS = range(*map(int, os.environ.get("MOMLINT_TEST_SEEDS", "0:2000" if ALL else "0:14").split(":")))
 VIOLATED = ("late", "lost")
+
+
+@pytest.fixture(autouse=True)
+def _no_search_for_root_causes():
+    with without_root_causes():
+        yield
 
 
 def versions(rng):
