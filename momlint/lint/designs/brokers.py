@@ -29,6 +29,7 @@ class BrokerComparison:
             if process not in designed and not (node.external or owner.family.is_proxy):
                 self._extra.setdefault(process, broker)
                 self.odd[broker] = "broker", process
+        self._extra_in_any_case = {name.casefold(): name for name in self._extra}
 
     def _exists(self, broker: int) -> bool:
         return broker in self._sides.design.read or self._sides.design.is_external(broker)
@@ -45,7 +46,11 @@ class BrokerComparison:
         keys = [self.odd[broker], ("missing broker", sides.source(place))]
         help_ = "deploy it, or add `external: true` if it runs elsewhere; `momlint inspect` lists the brokers"
         related = []
-        similar = nearest(name, self._extra) if len(self._missing) * len(self._extra) <= _MAX_PAIRS else None
+        similar = self._extra_in_any_case.get(name.casefold())
+        if similar is not None:
+            keys.append(("letter case", sides.loaded.locate_entry(place)[:2]))  # A whole column may have capitals.
+        elif len(self._missing) * len(self._extra) <= _MAX_PAIRS:
+            similar = nearest(name, self._extra)
         if similar is not None:
             keys.append(self.odd[self._extra[similar]])
             help_ = f"if `{similar}` is this broker, use that name or list it under `hosts`; otherwise {help_}"

@@ -7,7 +7,7 @@ fault that the design itself has therefore keeps its own finding.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -18,7 +18,7 @@ from momlint.lint.checks import run_checks
 from momlint.lint.designs.context import DIFFERS, Difference, Sides
 from momlint.lint.designs.settings import LinkSettings
 from momlint.model.topology.design import Ends, directions
-from momlint.model.topology.resolved import Link, Topology
+from momlint.model.topology.resolved import Link, Topic, Topology
 from momlint.readers.inputs.opened import Opened
 
 if TYPE_CHECKING:
@@ -126,20 +126,40 @@ def _corrected(differences: Sequence[Difference], sides: Sides) -> Topology:
     def moved(indices: Iterable[int]) -> tuple[int, ...]:
         return tuple(sorted({successor for index in indices for successor in successors[index]}))
 
-    brokers = [*topology.brokers]
+    brokers, extra = [*topology.brokers], set()
     for broker in {difference.broker for difference in differences if difference.broker is not None}:
         written = design.brokers.get(broker)
         if written is None:
             brokers[broker] = replace(brokers[broker], external=True)  # Removing it would change the indices.
+            extra.add(broker)
         elif written.entry is not None:
             brokers[broker] = replace(brokers[broker], transit=written.entry.transit)
     return replace(
         topology,
         brokers=brokers,
         links=links,
+        topics=[_without_ends(topic, extra) for topic in topology.topics] if extra else topology.topics,
         colours=[replace(colour, failed_links=moved(colour.failed_links)) for colour in topology.colours],
         groups=[replace(group, links=moved(group.links)) for group in topology.groups],
     )
+
+
+def _without_ends(topic: Topic, brokers: Set[int]) -> Topic:
+    """Return a requirement without some brokers that its selectors have matched."""
+    publishers = [number for number, broker in enumerate(topic.publishers) if broker not in brokers]
+    subscribers = [number for number, broker in enumerate(topic.subscribers) if broker not in brokers]
+    return replace(
+        topic,
+        publishers=tuple(topic.publishers[number] for number in publishers),
+        subscribers=tuple(topic.subscribers[number] for number in subscribers),
+        publisher_index=_at_positions(topic.publisher_index, publishers),
+        subscriber_index=_at_positions(topic.subscriber_index, subscribers),
+        wildcard_subscribers=tuple(broker for broker in topic.wildcard_subscribers if broker not in brokers),
+    )
+
+
+def _at_positions(indices: Sequence[int], positions: Sequence[int]) -> list[int]:
+    return [indices[position] for position in positions] if indices else []
 
 
 def _as_deployed(designed: Link, number: int, sides: Sides) -> Link:

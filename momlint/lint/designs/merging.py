@@ -36,7 +36,12 @@ def with_mistakes_merged(findings: Sequence[Finding]) -> list[Finding]:
 
 def _merged(first: Finding, others: Sequence[Finding]) -> Finding:
     differences = [other for other in others if other.code in _CODES]
-    consequences = [other for other in others if other.code not in _CODES]
+    # The matches of one entry share a location, so the first stands for them.
+    by_location: dict[object, Finding] = {}
+    for other in others:
+        if other.code not in _CODES:
+            by_location.setdefault(other.stable_location, other)
+    consequences = [*by_location.values()]
     related = [*first.related]
     related += (
         Related(*other.stable_location, f"as a result, {other.message}") for other in consequences[:_MAX_CONSEQUENCES]

@@ -135,6 +135,17 @@ def test_routers_get_the_designed_latencies(cost, budget, expected):
     )
 
 
+def test_a_column_of_names_with_capitals_is_one_error():
+    write({"shops.csv": "name\nLeeds\nCork\n"})
+    topology = (
+        f'{DESIGN}brokers: {{hub: , "shop-{{name}}": {{for_each: shops.csv}}}}\nlinks: [["shop-*", hub]]\n'
+        'topics: {prices: {publishers: [hub], subscribers: ["shop-*"]}}\n'
+    )
+    files = {f"{name}.conf": router(name, "hub") for name in ("shop-leeds", "shop-cork")}
+    report = checked(topology, {**files, "hub.conf": router("hub")}, ignore=["MOM501"])
+    assert messages(report) == ["the broker `shop-Leeds` is not deployed"]
+
+
 def test_a_missing_link_between_routers_is_one_error():
     topology = f"{DESIGN}{REQUIRED}brokers: [a, b, c]\nlinks: [[a, b], [b, c]]\n"
     report = checked(topology, {"a.conf": router("a", "b"), "b.conf": router("b"), "c.conf": router("c")})
