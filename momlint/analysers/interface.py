@@ -59,7 +59,7 @@ class Request:
     - `only_keys`: if set, the caller needs only the states of these entries of ``topics``. Others may stay unchecked.
     - `is_trial`: whether the caller needs only to know the faults, without their repairs or the solver's confirmation.
     - `has_input_error`: whether an error in the topology file already fails the run.
-    - `fails_run`: returns whether a finding certainly fails the run. The solver then confirms only what is quick.
+    - `fails_run`: returns whether a finding certainly fails the run or its proof. The solver then confirms little.
     """
 
     selects: Callable[[str], bool]

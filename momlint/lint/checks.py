@@ -52,7 +52,7 @@ def run_checks(
     collect_suppressions(result, source, options)
     for problem in source.problems:
         add_problem(result, problem, source.file, options)
-    of_source = [*result.findings]
+    of_source = [*result.findings, *_of_description(opened, options)]
     if opened.wanted:  # The caller fetches the recovery tables and checks the input again.
         return result
     for loaded in opened.topologies:
@@ -90,6 +90,14 @@ def run_checks(
         del result.findings[first_finding:]
     _add_client_claims(result.proof, opened)
     return result
+
+
+def _of_description(opened: Opened, options: Options) -> list[Finding]:
+    """Return the mistakes in the topology file of a deployment. They concern each of its topologies."""
+    located = FileResult()
+    for problem in opened.description.problems if opened.description else ():
+        add_problem(located, problem, opened.source.file, options)
+    return located.findings
 
 
 def _leave_unchecked(proof: Proof, first_requirement: int, error: Finding) -> None:

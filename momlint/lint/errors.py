@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import selector_of
 from momlint.findings import Draft, Finding, Severity
+from momlint.findings.verdict import Property
 from momlint.lint.options import Options, covers
 from momlint.lint.results import Suppressions, make_finding
 from momlint.lint.selection import FindingFilter, ignore_entries, is_kept, selectors_of, with_severity
@@ -32,18 +33,23 @@ class ReportedErrors:
 
     def includes(self, finding: Finding) -> bool:
         """Return whether a finding is an error that the report will show."""
+        return with_severity(finding, self._options.severities).severity is Severity.ERROR and self._is_shown(finding)
+
+    def _is_shown(self, finding: Finding) -> bool:
         if not self._options.stops_early:
-            return False
-        if with_severity(finding, self._options.severities).severity is not Severity.ERROR:
             return False
         if any(covers(prefix, selector) for prefix in self._hidden for selector in selectors_of(finding)):
             return False
         return not self._selection.hides(finding) and is_kept(finding, self._selection)
 
     def includes_draft(self, draft: Draft) -> bool:
-        """Like `includes`, for a finding of an analyser. Later passes may move it, so any comment for it counts."""
+        """Like `includes`, for a finding of an analyser. Later passes may move it, so any comment for it counts.
+
+        A warning about a cut counts too, because it is a counterexample that ends the proof of ``tolerate``.
+        """
         rule = self._options.rule(draft.code)
-        if rule.severity is not Severity.ERROR:
+        is_cut = rule.severity is Severity.WARNING and rule.meaning().doubts == {Property.FAULT_TOLERANCE}
+        if rule.severity is not Severity.ERROR and not is_cut:
             return False
         if any(covers(prefix, selector_of(draft)) for prefix in self._suppressed):
             return False
@@ -58,7 +64,7 @@ class ReportedErrors:
             rule=rule,
             is_hidden=not self._options.selects_in(file, selector_of(draft)),
         )
-        return self.includes(finding)
+        return self._is_shown(finding) if is_cut else self.includes(finding)
 
     def first_of_input(self, findings: Iterable[Finding]) -> Finding | None:
         """Return the first reported error that leaves the meaning of a topology file unknown."""

@@ -149,7 +149,7 @@ def test_a_label_holds_without_a_filter():
 def test_an_unusable_message_is_an_error(message, place, words):
     files = {"broken.json": '{"source":\n}', "list.json": "[]", "deep.json": "[" * 200_000}
     report = require(f"{TO_LEDGER}, message: {message}", files=files)
-    assert (places(report), states(report)) == ([("MOM102", *place)], ["depends-on-gap"])
+    assert (places(report), states(report)) == ([("MOM102", *place)], ["unchecked"])
     assert words in report.findings[0].message
 
 
