@@ -43,6 +43,10 @@ class FaultTrait(enum.StrEnum):
     MISSING_RIGHT = "missing-right"
     #: Only a message that arrives can have this gap. An edit that delivers it reveals the gap, and does not cause it.
     AFTER_DELIVERY = "after-delivery"
+    #: The gap concerns only one entry of ``topics``, which its check leaves unchecked, and only its durability.
+    ONLY_DURABILITY = "only-durability"
+    #: It lasts only while brokers compute new routes, and no setting of the topology prevents it.
+    WHILE_REROUTING = "while-rerouting"
     #: The check points at the setting that it suspects, if it finds one. Corrections are then sought on that line.
     SUSPECTS_SETTING = "suspects-setting"
     #: A Terraform plan would have the same gap as the code.

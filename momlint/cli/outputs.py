@@ -39,6 +39,8 @@ def render_report(
     notes: Notes,
     policies: Sequence[CustomRule],
     also: str | None = None,
+    *,
+    shows_advice: bool = True,
 ) -> RenderedReport:
     """Render the report for the main output, or for the extra file `also`."""
     from momlint.analysers.catalogue import load_rules
@@ -60,6 +62,7 @@ def render_report(
         fail_on=fail_on,
         notes=notes,
         verbose=arguments.verbose,
+        shows_advice=shows_advice,
         statistics=arguments.statistics and also is None,
     )
 

@@ -20,6 +20,7 @@ from momlint.findings.locations import Span as Span
 from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
 from momlint.findings.root_causes import RootCause
+from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import Coverage, Credit, ExemptRoute, Property, ReachingClient, RequiredClient, Verdict
 
 
@@ -375,29 +376,6 @@ class Problem:
     shared_entry: SharedEntry | None = field(default=None, hash=False, compare=False)
 
 
-@dataclass(slots=True)
-class Summary:
-    """The ``summary`` of the JSON report.
-
-    `properties` counts the checked properties of publish/subscribe clients. The JSON omits it if it is 0.
-    """
-
-    files: int = 0
-    brokers: int = 0
-    links: int = 0
-    colours: int = 0
-    topics: int = 0
-    pairs: int = 0
-    errors: int = 0
-    warnings: int = 0
-    notes: int = 0
-    undecided: int = 0
-    properties: int = 0
-    deployments: int = 0
-    #: Whether all input that could affect routing was read.
-    complete: bool = True
-
-
 class ProvedStatement(NamedTuple):
     """The singular and plural wording of a proved statement, printed after its count."""
 
@@ -458,6 +436,8 @@ class Proof:
     with_colours: int = 0
     with_promise: int = 0
     promise_kept: int = 0
+    #: Describes the failures that each ``tolerate`` of a routed topology covers.
+    tolerated: frozenset[str] = frozenset()
     #: The number of decided specifications, and of violated ones.
     specifications: int = 0
     false_specifications: int = 0

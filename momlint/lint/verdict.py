@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache, reduce
 from typing import Final
 
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.findings import CheckedRequirement, Finding, Proof, RequirementId, Severity, Summary
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import (
@@ -90,12 +91,25 @@ def _property_states(proof: Proof, summary: Summary, findings: Sequence[Finding]
             continue
         elif summary.undecided or unanswered:
             yield PropertyState(name, State.UNDECIDED, _evidence(unanswered), *credit)
-        elif not summary.complete and (proof.may_loop or name is not Property.LOOP_FREEDOM):
+        elif name in _open_properties(proof, summary):
             yield PropertyState(name, State.DEPENDS_ON_GAP, _gap_evidence(proof), *credit)
         elif name in proof.skipped:
             yield PropertyState(name, State.UNCHECKED, (), *credit)
         else:
             yield PropertyState(name, State.HOLDS, (), *credit)
+
+
+def _open_properties(proof: Proof, summary: Summary) -> set[Property]:
+    """Return the properties that depend on a gap."""
+    if summary.complete:
+        return set()
+    if _has_only_durability_gaps(proof):
+        return {Property.DURABILITY}
+    return set(Property) if proof.may_loop else set(Property) - {Property.LOOP_FREEDOM}
+
+
+def _has_only_durability_gaps(proof: Proof) -> bool:
+    return bool(proof.gaps) and all(FaultTrait.ONLY_DURABILITY in fault_of(gap.message).traits for gap in proof.gaps)
 
 
 def _state_of_doubts(findings: Iterable[Finding]) -> State:
@@ -128,16 +142,19 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             general.append(finding)
     unanswered = _evidence(finding for finding in findings if finding.meaning.role is FindingRole.UNDECIDED)
     gaps = _gap_evidence(proof)
+    # A gap in the durability of one entry leaves the others decided.
+    is_known = summary.complete or _has_only_durability_gaps(proof)
 
     for entry in proof.requirements:
+        depends_on_gap = not is_known or (not summary.complete and bool(entry.unchecked))
         refuting = [finding for finding in about[entry.id] if finding.meaning.refutes & REQUIRED]
-        is_violated = bool(entry.violated) and summary.complete and entry.input_error is None
+        is_violated = bool(entry.violated) and is_known and entry.input_error is None
         if is_violated and not refuting:
             # One finding stands for all the requirements that have the same cause.
             refuting = [finding for code in sorted(entry.violated) for finding in by_code[code]]
         doubting = [finding for finding in (*about[entry.id], *general) if _may_affect(finding, entry)]
-        is_cut = summary.complete and any(finding.meaning.fails_unless_accepted for finding in about[entry.id])
-        if (entry.undecided or entry.unchecked or not summary.complete) and not is_cut:
+        is_cut = is_known and any(finding.meaning.fails_unless_accepted for finding in about[entry.id])
+        if (entry.undecided or entry.unchecked or depends_on_gap) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
         if refuting or is_violated:
             state, reason, evidence = State.FAILS, _reason(refuting, by_code), _evidence(refuting)
@@ -147,7 +164,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             state, reason, evidence = _state_of_doubts(doubting), _reason(doubting, by_code), _evidence(doubting)
         elif entry.undecided:
             state, reason, evidence = State.UNDECIDED, entry.undecided, unanswered
-        elif not summary.complete:
+        elif depends_on_gap:
             state, reason, evidence = State.DEPENDS_ON_GAP, entry.unchecked or "some input was not evaluated", gaps
         elif entry.unchecked:
             state, reason, evidence = State.UNCHECKED, entry.unchecked, ()

@@ -39,12 +39,14 @@ def render(
     notes: Notes = "brief",
     statistics: bool = False,
     verbose: bool = False,
+    shows_advice: bool = True,
 ) -> RenderedReport:
     """Render `report` in the format `name`.
 
     Only ``sarif`` uses the catalogue `rules`. Only ``text`` uses `colour`, `width` (terminal columns) and `quiet` (no
     summary). `fail_on` selects the failures for ``junit``. `statistics` replaces the findings with a count per rule, as
-    JSON for ``json`` and as text otherwise. `verbose` gives ``text`` the full verdict.
+    JSON for ``json`` and as text otherwise. `verbose` gives ``text`` the full verdict. Without `shows_advice`,
+    ``text``, ``github`` and ``markdown`` shorten the notes that `momlint.report.advice` describes.
     """
     if statistics:
         from momlint.report.statistics import render_json, render_text
@@ -54,13 +56,24 @@ def render(
         from momlint.report.old_lines import with_old_lines_quoted
 
         report = with_old_lines_quoted(report)
+    advice: list[str] = []
+    if not shows_advice and name in ("text", "github", "markdown"):
+        from momlint.report.advice import without_advice
+
+        report, advice = without_advice(report)
     match name:
         case "text":
             from momlint.report import text
 
             return RenderedReport(
-                text.render(report, colour=colour, width=width, quiet=quiet, notes=notes, verbose=verbose)
+                text.render(
+                    report, colour=colour, width=width, quiet=quiet, notes=notes, verbose=verbose, advice=advice
+                )
             )
+        case "markdown":
+            from momlint.report import markdown
+
+            return RenderedReport(markdown.render(report, advice))
         case "sarif":
             from momlint.report import sarif
 

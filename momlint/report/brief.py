@@ -38,7 +38,7 @@ class Folded(NamedTuple):
         else:
             parts = [_matches(findings) or _subjects(findings)]
         if self.others:
-            parts.append(f"{counted(len(self.others), 'more finding')} not shown (see `--format concise`)")
+            parts.append(f"{counted(len(self.others), 'more finding')} not shown")
         return mask("; ".join(filter(None, parts)))
 
 

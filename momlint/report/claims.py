@@ -40,6 +40,8 @@ _TRUSTED: Final = {
 _MAX_UNCONFIRMED: Final = 5
 #: Further claims share a line up to this many characters.
 _LINE_LENGTH: Final = 110
+#: The remarks on the scope share its line up to this many characters.
+_MAX_SCOPE_LENGTH: Final = 118
 
 
 def holds(verdict: Verdict, *names: Property) -> bool:
@@ -84,7 +86,7 @@ def proved_briefly(report: Report) -> tuple[str, list[str]]:
 def confirmation(report: Report) -> str:
     """Return the sentence about the engines of a proof, or an empty string if it needed none."""
     return (
-        next(_methods(report.proof, report.verdict), "")
+        next(_methods(report.proof, report.verdict, with_reliance=False), "")
         if any(entry.engines for entry in report.verdict.properties)
         else ""
     )
@@ -172,7 +174,9 @@ def _scope(report: Report, *, is_brief: bool = False) -> Iterator[str]:
         yield from (f"Scope of {kind} topologies: {scope}." for kind, scope in scopes.items())
         yield from remarks
     elif scopes:
-        yield " ".join([f"Scope: {next(iter(scopes.values()))}.", *remarks])
+        sentences = [f"Scope: {next(iter(scopes.values()))}.", *remarks]
+        line = " ".join(sentences)
+        yield from [line] if len(line) <= _MAX_SCOPE_LENGTH else sentences
     if brokers := report.verdict.unprotected:
         names = listed(brokers) if is_brief else listed(brokers, len(brokers))
         yield f"Unprotected: {names}. A route with an end there is exempt if a tolerated failure cuts that end off."
@@ -209,7 +213,8 @@ def _routed_scope(scenarios: int, proof: Proof) -> str:
     elif proof.with_colours:
         parts.append("every failure scenario")
     if proof.with_promise and proof.promise_kept == proof.with_promise:
-        parts.append("every failure that `tolerate` covers")
+        losses = [*proof.tolerated] if len(proof.tolerated) == 1 else ["every failure that `tolerate` covers"]
+        parts += filter(None, losses)
     return joined(parts)
 
 
@@ -252,17 +257,19 @@ def _unchecked_delivery(proof: Proof) -> Iterator[str]:
         yield f"To prove delivery and failover too, run `momlint {command}`."
 
 
-def _methods(proof: Proof, verdict: Verdict) -> Iterator[str]:
+def _methods(proof: Proof, verdict: Verdict, *, with_reliance: bool = True) -> Iterator[str]:
     """Yield how much of a proof a solver confirmed, or else the methods that made it."""
     # Each engine that is not listed is the SMT solver, such as ``smt`` or ``smt by cvc5``.
     names = {engine: _ENGINES.get(engine, proof.solver) for engine in proof.engines}
-    reliance = _reliance(verdict)
+    reliance = _reliance(verdict) if with_reliance else ""
     if proof.decided_twice:
         solvers = dict.fromkeys(name for engine, name in names.items() if engine not in ("graph", "ctl"))
         confirmed = f"{joined([*solvers])} confirmed {_confirmed_extent(proof, verdict)}"
         yield f"{confirmed}, but relied {reliance}." if reliance else f"{confirmed}."
     elif names:
         checked = f"Checked by {joined([*dict.fromkeys(names.values())])}."
+        if proof.unconfirmed and proof.solver not in names.values():
+            checked += f" {proof.solver} confirmed none of the result."
         yield f"{checked} {proof.solver} relied {reliance}." if reliance else checked
     if len(names) > 1 and (unconfirmed := [*dict.fromkeys(proof.unconfirmed)]):
         more = [f"{len(unconfirmed) - _MAX_UNCONFIRMED:,} more"] if len(unconfirmed) > _MAX_UNCONFIRMED else []

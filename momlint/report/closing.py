@@ -106,7 +106,12 @@ def _in_brief(report: Report, requirements_named: int) -> tuple[str, list[str]]:
         clause, details = _WORDINGS[verdict.status](report)
         if verdict.status is Status.INCOMPLETE and len(verdict.deployments) > 1:
             details = []  # The line of each deployment has its step.
-        details += _partial_results(report, requirements_named)
+        # Beside a fault such as a loop, "3 hold" would read as a contradiction.
+        is_unaffected = all(entry.state is State.HOLDS for entry in verdict.requirements)
+        if verdict.status is Status.FAILED and is_unaffected:
+            details += covered_lines(verdict.coverage)
+        else:
+            details += _partial_results(report, requirements_named)
         has_assumptions = _claims_something(report) or verdict.coverage.covered or BASE_RUNS in report.proof.assumed
         last_sentences = (
             [assumptions.assumed_briefly(report)] if has_assumptions and verdict.status is not Status.FAILED else []

@@ -43,7 +43,7 @@ def render(report: Report) -> str:
 
 
 def _at_critical_elements(faults: list[Finding]) -> list[Finding]:
-    """Repeat each fault of ``tolerate`` at the link or broker whose failure causes it, once for each line.
+    """Point to each fault of ``tolerate`` from the link or broker whose failure causes it, once for each line.
 
     A reviewer needs to see that line, because the edit that makes it critical leaves ``tolerate`` unchanged.
     """
@@ -51,9 +51,18 @@ def _at_critical_elements(faults: list[Finding]) -> list[Finding]:
     for finding in faults:
         for related in finding.related:
             if related.is_critical:
-                label = f"critical for the requirement at {finding.file}:{finding.span.start.line}"
+                requirement = f"{finding.file}:{finding.span.start.line}"
                 pointer = replace(
-                    finding, file=related.file, span=related.span, label=label, related=(), shared_entry=None
+                    finding,
+                    file=related.file,
+                    span=related.span,
+                    message=f"{related.message}, and its failure breaks the requirement at {requirement}",
+                    help="",
+                    label="",
+                    witness=None,
+                    affected=None,
+                    related=(),
+                    shared_entry=None,
                 )
                 pointers.setdefault((related.file, related.span.start.line), replace(pointer, root_cause=None))
     return [*pointers.values()]

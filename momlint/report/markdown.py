@@ -13,7 +13,7 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, listed
 from momlint.report.brief import Folded, by_entry
 from momlint.report.causes import by_cause
-from momlint.report.closing import INDENT, totals_line
+from momlint.report.closing import FIRST_WORDS, INDENT, totals_line
 from momlint.report.requirements import state_counts, worst_first
 from momlint.report.wording import by_severity, details, see, verdict_lines
 
@@ -36,13 +36,14 @@ _PREPOSITIONS = {"publishers": "from", "subscribers": "to", "never": "never to"}
 _SPECIAL = re.compile(r"[^\w \t.,;:()/=+\-→…'%?–]|_|[:.](?=\S)")
 
 
-def render(report: Report) -> str:
+def render(report: Report, advice: Sequence[str] = ()) -> str:
     """Render the totals, the verdict, a table of requirements and a table of findings, each with the worst first.
 
-    Rows beyond `MOST` characters are omitted and counted.
+    The lines of `advice` follow the verdict. Rows beyond `MOST` characters are omitted and counted.
     """
-    head = f"### momlint: {plain(totals_line(report, by_cause=True))}\n\n"
-    head += _verdict(report)
+    status = FIRST_WORDS[report.verdict.status].removesuffix(":")
+    head = f"### momlint: {status}\n\n{plain(totals_line(report, by_cause=True))}\n\n"
+    head += _verdict(report, advice)
     head += "".join(f"\n- **could not be checked:** {_text(sentence)}\n" for sentence in report.failures)
     head += _requirements_table(report.verdict.requirements)
     findings = by_entry(by_cause(by_severity(report)))
@@ -61,9 +62,9 @@ def render(report: Report) -> str:
     return "".join(parts)
 
 
-def _verdict(report: Report) -> str:
+def _verdict(report: Report, advice: Sequence[str]) -> str:
     """Render the verdict with its details as a list. The table names the requirements."""
-    lines = verdict_lines(report, requirements_named=0)
+    lines = [*verdict_lines(report, requirements_named=0), *(INDENT + line for line in advice)]
     paragraphs = [f"{_text(line)}\n" for line in lines if not line.startswith(INDENT)]
     if items := [f"- {_text(line.removeprefix(INDENT))}\n" for line in lines if line.startswith(INDENT)]:
         paragraphs.append("".join(items))

@@ -152,8 +152,11 @@ def incomplete(report: Report) -> tuple[str, list[str]]:
     lines = []
     if others:
         first = f"{others[0].file}:{others[0].span.start.line}: {others[0].message}"
-        lines = [f"First gap: {first}.", "`momlint inspect` lists the files."] if others[1:] else [f"Gap: {first}."]
-    if claims.holds(report.verdict, Property.LOOP_FREEDOM):
+        lines = [f"Gap: {first}."]
+        if len({(gap.file, gap.span) for gap in others}) > 1:
+            lines = [f"First gap: {first}.", "`momlint inspect` lists the files."]
+    has_unknown_input = any(FaultTrait.ONLY_DURABILITY not in fault_of(gap.message).traits for gap in gaps)
+    if has_unknown_input and claims.holds(report.verdict, Property.LOOP_FREEDOM):
         lines.append("No message can loop, whatever the unknown filters match.")
     places = {(gap.file, gap.span) for gap in gaps}
     return f"{start} {counted(len(places), 'place')} could not be evaluated", lines

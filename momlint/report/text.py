@@ -68,11 +68,12 @@ def render(
     quiet: bool = False,
     notes: Notes = "brief",
     verbose: bool = False,
+    advice: Sequence[str] = (),
 ) -> str:
     """Render the findings by severity, the extra sections and, unless `quiet` is set, the summary.
 
     `notes` is "brief" to show only the most important notes, or "full" to show each note with its snippet.
-    `verbose` adds every claim, assumption and deployment to the verdict.
+    `verbose` adds every claim, assumption and deployment to the verdict. The lines of `advice` follow the verdict.
     """
     painter = _Painter(colour)
     findings = brief.by_advice(brief.by_entry(by_cause(by_severity(report))))
@@ -92,16 +93,17 @@ def render(
         blocks.append(f"{folded(brief.omitted_line(omitted), width, 2)}\n")
     blocks += [_section(section, painter) for section in report.sections]
     if not quiet:
-        blocks.append(_closing(report, painter, width, verbose=verbose))
+        blocks.append(_closing(report, advice, painter, width, verbose=verbose))
     return "\n".join(blocks)
 
 
-def _closing(report: Report, painter: _Painter, width: int | None, *, verbose: bool) -> str:
+def _closing(report: Report, advice: Sequence[str], painter: _Painter, width: int | None, *, verbose: bool) -> str:
     status = report.verdict.status
     lines = [totals_line(report, by_cause=True)]
     verdict = verdict_lines(report, verbose=verbose)
     if verbose:
         verdict += (INDENT + printable(line) for line in exemption_lines(report.verdict.exemptions))
+    verdict += (INDENT + line for line in advice)
     for line in verdict:
         style = _STATUS[status] if line.startswith(FIRST_WORDS[status]) else ""
         # A wrapped line is indented further than the verdict's details.
@@ -120,7 +122,7 @@ def _packed(entry: brief.Folded, repeats: Counter[Related], painter: _Painter, w
     note = entry.finding
     lines = [_heading(note, painter, width), f" {painter('-->', _GUTTER)} {place(note)}"]
     if entry.extent:
-        lines.append(folded(_note(1, painter, "found", entry.extent), width, 4))
+        lines.append(folded(_note(1, painter, "found", _extent(entry)), width, 4))
     if note.affected is not None and (affected := affected_line(note.affected)):
         lines.append(folded(_note(1, painter, "affects", affected), width, 4))
     if (cause := brief.cause_of(note)) and repeats[cause]:
@@ -128,6 +130,10 @@ def _packed(entry: brief.Folded, repeats: Counter[Related], painter: _Painter, w
         lines.append(folded(_note(1, painter, "affects", others), width, 4))
     lines += (folded(line, width, 4) for line in _help(note, 1, painter))
     return "".join(f"{line}\n" for line in lines)
+
+
+def _extent(entry: brief.Folded) -> str:
+    return f"{entry.extent} (see `--format concise`)" if entry.others else entry.extent
 
 
 def _heading(finding: Finding, painter: _Painter, width: int | None) -> str:
@@ -196,7 +202,7 @@ def _finding(entry: brief.Folded, sources: dict[str, Sequence[str]], painter: _P
         lines.append(_note(gutter, painter, "affects", affected))
     lines += (_note(gutter, painter, label, text) for label, text in cause_notes(finding))
     if entry.extent:
-        lines.append(_note(gutter, painter, "found", entry.extent))
+        lines.append(_note(gutter, painter, "found", _extent(entry)))
     lines += _help(finding, gutter, painter)
     lines.append(_note(gutter, painter, "see", see(finding)))
     lines[notes:] = [folded(line, width, gutter + 3) for line in lines[notes:]]

@@ -112,7 +112,9 @@ def affected_line(affected: Affected) -> str:
 
 def details(finding: Finding) -> list[str]:
     """Return the lines that follow a finding's message: label, counterexample, affected topics and help."""
-    lines = [f"here: {finding.label}"] if finding.label else []
+    lines = []
+    if finding.label:
+        lines.append(finding.label if "here" in finding.label.split() else f"here: {finding.label}")
     if finding.witness is not None and (line := witness_line(finding.witness)):
         lines.append(line)
     if finding.witness is not None and finding.witness.trace:

@@ -15,7 +15,8 @@ why: >-
   reports loops within one scenario.
 remedy: >-
   Run `momlint check --explain-transients` to list the affected destinations and a loop-free update order for each
-  scenario. If no such order exists, use a hop limit to drop looping messages until all brokers have switched.
+  scenario. If no such order exists, use a hop limit to drop looping messages until all brokers have switched. Brokers
+  that compute their own routes follow no order that you can choose, so their topology needs no change.
 mend: >-
   No automatic fix: the loop depends on the order in which you update the brokers, and the routes may be correct.
 bad: |

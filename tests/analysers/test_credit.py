@@ -154,7 +154,7 @@ def test_the_verdict_says_whether_z3_searched(monkeypatch):
     assert set(solver_checks(check(SOUND, engine="graph")).values()) == {"none"}
     monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
     assert "result, but relied on the graph engine's paths and a selection of failures for budgets." in render(
-        check(SOUND)
+        check(SOUND), verbose=True
     )
 
 

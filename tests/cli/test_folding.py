@@ -59,7 +59,7 @@ def test_the_fifty_brokers_are_at_most_fifty_lines(path: str, run: Run, monkeypa
 def test_errors_come_first_and_five_notes_follow(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each of the four faulty topologies gets a snippet, and five notes follow."""
     monkeypatch.chdir(EXAMPLES.parent)
-    ran = run("check", "examples/fifty-brokers")
+    ran = run("check", "examples/fifty-brokers", "--select", "MOM")
     lines = ran.out.splitlines()
     heads = [line.partition(" ")[0] for line in lines if line.startswith(("error", "warning", "note"))]
     assert heads == ["error[MOM304]", "error[MOM303]", "error[MOM304]", "error[MOM303]", *["note[MOM501]"] * 5]

@@ -78,11 +78,11 @@ def test_only_a_refused_setting_of_the_broker_breaks_its_start(edit, route, is_b
 @pytest.mark.parametrize(
     ("journey", "checked", "failures"),
     [
-        ("shop", "Kafka (3 brokers), 2 topics and 5 services.", "3 failure scenarios (the loss of any broker)"),
+        ("shop", "Kafka (3 brokers), 2 topics and 5 services.", "3 failure scenarios (the loss of any one broker)"),
         (
             "platform",
             "Kafka, RabbitMQ and 6 services in 2 deployments.",
-            "3 failure scenarios (the loss of any group)",
+            "3 failure scenarios (the loss of any one group)",
         ),
     ],
 )

@@ -150,7 +150,7 @@ def test_an_incomplete_run_rules_out_loops_only_if_the_record_does(state: State)
 def test_the_status_chooses_the_first_words_and_the_colour(status: Status, start: str) -> None:
     made = report(BLACK_HOLE)
     made.verdict = Verdict(status, holding(Property.DELIVERY), (HELD,))
-    _, _, first_line, *details = render(made, colour=True).rpartition("\n\n")[2].splitlines()
+    _, _, first_line, *details = render(made, colour=True, verbose=True).rpartition("\n\n")[2].splitlines()
     assert first_line.startswith(start)
     assert details
     assert all(line.startswith("  ") and "\x1b" not in line for line in details)

@@ -24,7 +24,7 @@ topics: {"up/#": {publishers: [edge], subscribers: [core]}}
 
 def test_a_single_note_with_several_places_is_brief(run):
     Path("ring.yaml").write_text(RING)
-    note = run("check", "ring.yaml").out.partition("\n\n")[0]
+    note = run("check", "ring.yaml", "--verbose").out.partition("\n\n")[0]
     assert ("MOM407" in note, len(note.splitlines()) <= 4) == (True, True)
     assert "amber: [a--b]" in run("check", "ring.yaml", "--notes", "full").out
 

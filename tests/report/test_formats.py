@@ -513,7 +513,7 @@ def test_markdown() -> None:
     assert "six.mom.yaml:13:7</code>" in rows[0]
     assert "broker <code>4</code> sends <code>5</code> to <code>6</code>, and it ends there" in rows[0]
     assert "path to 5: 1 → 2 → 4 → 6" in rows[0]
-    assert "<h3>momlint: Found 1 error and 1 warning in 1 file.</h3>" in text
+    assert "<h3>momlint: Failed</h3>\n<p>Found 1 error and 1 warning in 1 file.</p>" in text
     assert "<table>" not in shown(markdown.render(report()))
 
 

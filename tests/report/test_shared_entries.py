@@ -78,7 +78,7 @@ def test_one_entry_prints_one_finding_and_json_keeps_each(text: str, code: str, 
     assert len(json.loads(output(text, "json", code))["findings"]) == number
     for format_, heading in (("text", f"[{code}]"), ("github", f"title={code}"), ("markdown", f"| {code} ")):
         shown = output(text, format_, code)
-        assert shown.count(heading) - shown.count("critical for the requirement") == 1
+        assert shown.count(heading) - shown.count("its failure breaks the requirement") == 1
         assert extent in shown
         assert f"{number - 1} more findings not shown" in shown
         assert len(shown.splitlines()) < 30

@@ -21,7 +21,7 @@ def test_markdown_and_the_page_show_the_verdict_of_the_text_report(capsys: pytes
     _, checked, verdict, *details = capsys.readouterr().out.splitlines()
     assert (checked.split()[0], verdict.split()[0], bool(details)) == ("Checked", "Proved:", True)
     main(["check", PROVED, "--format", "markdown"])
-    _, *paragraphs, items = capsys.readouterr().out.split("\n\n")
+    _, _, *paragraphs, items = capsys.readouterr().out.split("\n\n")
     assert (paragraphs, len(items.splitlines())) == ([checked, verdict], len(details))
     main(["view", PROVED])
     assert Page(capsys.readouterr().out).data["verdict"] == [checked, verdict, *details]

@@ -19,6 +19,7 @@ from momlint.analysers.interface import Analysis, FleetServices, Outcome, Reques
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
+from momlint.analysers.scopes import tolerated_loss
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
@@ -314,6 +315,7 @@ class RoutedAnalysis:
                 with_colours=int(checked and topology.colours_declared),
                 with_promise=int(checked and topology.tolerate is not None),
                 promise_kept=int(meets_tolerance),
+                tolerated=frozenset([tolerated_loss(topology)] if meets_tolerance else []),
                 engines=tuple(sorted(ask.engines_used)),
                 questions=ask.questions,
                 decided_twice=ask.decided_twice,

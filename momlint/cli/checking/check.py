@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
     from momlint.analysers.custom_rules.form import CustomRule
     from momlint.findings import Report
+    from momlint.lint.options import Options
     from momlint.report.options import Notes
     from momlint.run.cache.results import RunCache
     from momlint.run.config import FailOnName, FormatName
@@ -234,7 +235,8 @@ def _output(
 
         progress("writing the report")
         policies = options.policies
-        rendered = render_report(form, report, arguments, fail_on, notes, policies)
+        shows_advice = arguments.verbose or notes == "full" or fail_on == "note" or _asks_for_notes(options)
+        rendered = render_report(form, report, arguments, fail_on, notes, policies, shows_advice=shows_advice)
         extra = [
             (
                 render_report(
@@ -245,6 +247,7 @@ def _output(
                     notes="full",
                     policies=policies,
                     also=file,
+                    shows_advice=shows_advice or other == "text",
                 ),
                 file,
             )
@@ -279,6 +282,10 @@ def _unused_rule_notes(policies: Sequence[CustomRule], report: Report) -> Iterat
         if policy.code in report.idle_rules:
             topics = policy.topics.words("topics")
             yield f"{policy.code} ({policy.rule.id}) matches nothing: there are no {topics}"
+
+
+def _asks_for_notes(options: Options) -> bool:
+    return bool(options.select) or "transients" in options.sections
 
 
 def _baseline_notes(baseline: str, report: Report) -> Iterator[str]:

@@ -184,7 +184,7 @@ def check(
         bool, typer.Option("--quiet", "-q", help="Print only findings, without summary, remarks or progress.")
     ] = False,
     verbose: Annotated[
-        bool, typer.Option("--verbose", help="List every claim, assumption and deployment in the verdict.")
+        bool, typer.Option("--verbose", help="Show the full verdict, and the notes that it sums up.")
     ] = False,
     notes: Annotated[
         str | None,

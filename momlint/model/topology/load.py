@@ -359,10 +359,10 @@ class Loader:
         self._expand_broker_lists()
         if not self.is_manifest():
             expand_product(self.checked)
-        if any(checked.valid_keys for checked in self.checked):
-            from momlint.model.topology.validation.valid_keys import list_valid_keys
+        if any(checked.unknown_keys for checked in self.checked):
+            from momlint.model.topology.validation.valid_keys import explain_unknown_keys
 
-            list_valid_keys(self.checked, has_files=self.is_manifest())
+            explain_unknown_keys(self.checked, has_files=self.is_manifest())
         self.loaded.sources += self.messages.sources.values()
         self.loaded.problems += self.messages.problems
         return self

@@ -54,9 +54,9 @@ class FailureLimit(NamedTuple):
         among = frozenset.intersection(*pools) if pools else None
         return FailureLimit(self.noun) if not most or among == frozenset() else FailureLimit(self.noun, most, among)
 
-    def describe(self) -> str:
-        """Describe the limit, such as ``any 2 links`` or ``any broker among `a` and `b```."""
-        number = self.noun if self.most == 1 else f"{self.most:,} {self.noun}s"
+    def describe(self, *, single: str = "") -> str:
+        """Describe the limit, such as ``any 2 links`` or ``any broker among `a` and `b```. `single` words a 1."""
+        number = single + self.noun if self.most == 1 else f"{self.most:,} {self.noun}s"
         return f"any {number} among {listed(self.names)}" if self.names else f"any {number}"
 
 
@@ -107,10 +107,10 @@ def weighted_overlaps(cases: Iterable[ToleratedCase]) -> dict[ToleratedCase, int
     return {case: weight for case, weight in weights.items() if weight}
 
 
-def describe_cases(cases: Iterable[Iterable[FailureLimit]]) -> str:
+def describe_cases(cases: Iterable[Iterable[FailureLimit]], *, single: str = "") -> str:
     """Describe the limits of some cases, such as ``any 2 links and any broker at once, or any site``."""
     described = []
     for limits in cases:
-        parts = [limit.describe() for limit in limits if limit.most]
+        parts = [limit.describe(single=single) for limit in limits if limit.most]
         described.append(joined(parts) + (" at once" if len(parts) > 1 else ""))
     return ", or ".join(dict.fromkeys(described))

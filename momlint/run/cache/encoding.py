@@ -33,6 +33,7 @@ _MODULES = frozenset(
         "momlint.findings.locations",
         "momlint.findings.meaning",
         "momlint.findings.root_causes",
+        "momlint.findings.summary",
         "momlint.readers.products.aws.arns",
         "momlint.readers.products.aws.identity",
         "momlint.readers.products.aws.joining.summaries",

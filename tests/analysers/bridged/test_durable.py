@@ -154,3 +154,22 @@ def test_the_engines_agree_on_qos_shared_connections_and_loop_prevention(seed: i
     relay = replace(relay, guards=tuple(guards))
     durability.check_durability(relay, list_requirements(relay).durable, configured, checker, Ledger())
     assert queries.confirmed == queries.asked > 0
+
+
+def test_an_unknown_link_leaves_the_other_requirements_decided() -> None:
+    text = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: [shop, hub-a, hub-b]
+links:
+  - {between: [shop, hub-a], alternatives: {hub-a: [hub-b]}, durable: true}
+  - {between: [hub-a, hub-b], durable: true}
+topics:
+  sales: {publishers: [shop], subscribers: [hub-a], durable: true}
+  prices: {publishers: [hub-a], subscribers: [shop]}
+"""
+    verdict = momlint.check_text(text).verdict
+    assert verdict.status == "incomplete"
+    states = {entry.topic: entry.state for entry in verdict.requirements}
+    assert states == {"sales": "depends-on-gap", "prices": "holds"}
+    assert [entry.name for entry in verdict.properties if entry.state != "holds"] == ["durability"]

@@ -51,14 +51,14 @@ def test_the_report_names_the_solver(run: Run, topologies: str, tmp_path: Path) 
     for options, said in (
         (("--engine", "smt", "--solver", "cvc5"), "Checked by cvc5."),
         (
-            ("--solver", "bitwuzla"),
+            ("--solver", "bitwuzla", "--verbose"),
             "bitwuzla confirmed the result, but relied on the graph engine's paths for budgets.",
         ),
         (("--engine", "smt", "--solver", "z3"), "Checked by z3."),
     ):
         assert said in verdict_in(run("check", file, *options).out)
     (tmp_path / "momlint.toml").write_text('solver = "bitwuzla"\n')
-    assert "bitwuzla confirmed the result, but" in run("check", file).out
+    assert "bitwuzla confirmed the result, but" in run("check", file, "--verbose").out
     bridged = "momlint: 1\nrouting: {protocol: relay}\nbrokers: {a: , b: }\nlinks: [{from: a, to: b}]\n"
     (tmp_path / "bridged.yaml").write_text(bridged)
     assert "bitwuzla confirmed the result." in run("check", "bridged.yaml").out

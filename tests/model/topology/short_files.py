@@ -115,7 +115,7 @@ def long_file(short: dict) -> dict:
             expanded |= {filled(key, values): names(items, values) or items for values in rows}
         return expanded
 
-    links = []
+    links, meshed = [], {}
     for entry in short["links"]:
         attributes = {"between": entry} if isinstance(entry, list) else dict(entry)
         is_two_way = "between" in attributes
@@ -126,6 +126,12 @@ def long_file(short: dict) -> dict:
                 if tail == head or (is_two_way and (head, tail) in done):
                     continue
                 done.add((tail, head))
+                if is_two_way and first == second and attributes.keys().isdisjoint(("id", "alternatives")):
+                    # Overlapping meshes share a link if they give it the same attributes.
+                    own = filled(attributes, values)
+                    mesh, earlier = meshed.setdefault(frozenset((tail, head)), (first, own))
+                    if mesh != first and earlier == own:
+                        continue
                 link = filled(attributes, values) | (
                     {"between": [tail, head]} if is_two_way else {"from": tail, "to": head}
                 )

@@ -8,6 +8,7 @@ import pytest
 import momlint
 from momlint.base.spelling import nearest
 from momlint.findings import Finding, Severity
+from momlint.model.topology.validation.examples import EXAMPLES
 from tests.support.commands import Run
 
 BROKERS = "momlint: 1\nbrokers: [hub, us-1, eu-1, QM1, QM2]\n"
@@ -191,3 +192,84 @@ topics: {t: {publishers: [a], subscribers: [b], max_latency_ms: 5}}
 def test_a_misspelt_product_key_does_not_refuse_the_filters(routing: str) -> None:
     (finding,) = faults(BROKERS + 'links: [{between: ["*", hub], topics: [a]}]\n' + routing)
     assert "did you mean" in finding.message
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("entry", ["colours: {cut: [%s]}", "groups: {duct: [%s]}"], ids=["in a colour", "in a group"])
+def test_a_pattern_of_links_leads_to_all_of_them(entry):
+    text = BROKERS + STAR + TOPICS + entry
+    (finding,) = faults(text % "QM*--hu*")
+    assert "did you mean" not in finding.message
+    assert quoted(finding, "{between") == '{between: ["QM*", "hu*"]}'
+    assert not faults(text % quoted(finding, "{between"))
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("routing", "link", "refused"),
+    [
+        ("", "backup: true", "alternatives"),
+        ("", "guaranteed: true", "durable:"),
+        ("", "durabel: true", "did you mean"),
+        ("", "filter: sales/x", "topics:"),
+        (MOSQUITTO, "weight: 2", "did you mean"),
+    ],
+)
+def test_an_unknown_key_leads_to_no_key_of_the_other_protocol(routing, link, refused):
+    (finding,) = faults(f'{BROKERS}links: [{{between: ["*", hub], {link}}}]\n{TOPICS}{routing}')
+    assert refused not in finding.message + finding.help
+    assert finding.help.startswith("remove the field")
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("key", ["except: [us-1--hub]", "among: [hub]"])
+def test_an_exception_from_tolerate_leads_to_unprotected(key):
+    findings = faults(f"{BROKERS}{STAR}{TOPICS}failures: {{tolerate: {{links: 1, {key}}}}}")
+    assert ["`failures.unprotected`" in finding.help for finding in findings if finding.code == "MOM102"] == [True]
+
+
+def test_the_help_for_a_misspelt_broker_agrees_with_the_title():
+    (finding,) = faults(BROKERS + STAR + TOPICS.replace("[hub]", "[hubb]"))
+    assert finding.help == "write `hub`; if the name is right, declare it under `brokers:`"
+
+
+def test_the_help_for_an_invalid_value_shows_a_valid_one():
+    (finding,) = faults(BROKERS + STAR + TOPICS + "routing: mosquitto\n")
+    assert not faults(BROKERS + STAR + TOPICS + quoted(finding, "routing"))
+
+
+@pytest.mark.slow
+def test_every_example_of_a_value_is_valid():
+    entries = {
+        "": "%s",
+        "brokers": "brokers: {hub: {%s}}",
+        "links": "links: [{%s}]",
+        "topics": "topics: {news: {%s}}",
+        "routing": "routing: {%s}",
+        "failures": "failures: {%s}",
+    }
+    for section, examples in EXAMPLES.items():
+        for key, value in examples.items():
+            line = f"{key}: {value}"
+            if section == "links":
+                ends = {"between": "", "from": ", to: hub", "to": ", from: hub"}
+                line += ends.get(key, ", between: [a, b]")
+            reasons = {finding.reason for finding in faults(f"momlint: 1\n{entries[section] % line}\n")}
+            assert reasons.isdisjoint({"wrong-type", "unknown-field", "missing-fields"}), line
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("second", "links", "codes"),
+    [
+        ('["*1", "*1"]', 3, set()),
+        ('{between: ["*", "*"], cost: 2}', 11, {"MOM105"}),
+        ('["*-1", "*-1"]', 2, {"MOM105"}),
+    ],
+    ids=["overlapping", "with other attributes", "copied"],
+)
+def test_overlapping_meshes_share_their_equal_links(second, links, codes):
+    first = '["*-1", "*-1"]'
+    report = momlint.check_text(f"{BROKERS}links: [{first}, {second}]\n", engine="graph")
+    assert {finding.code for finding in report.findings if finding.code.startswith("MOM1")} == codes
+    assert report.summary.links == links

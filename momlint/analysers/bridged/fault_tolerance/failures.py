@@ -41,13 +41,13 @@ from momlint.analysers.bridged.model.scenarios import (
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.ledger import Ledger
+from momlint.analysers.scopes import tolerated_loss
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Property, Trusted
-from momlint.model.topology.resolved import Tolerate
-from momlint.model.topology.tolerated import describe_cases
+from momlint.model.topology.resolved import Tolerate, Topology
 
 #: The most tolerated failures in one job. A finding can make the later ones needless.
 _MAX_PREVIEWS = 128
@@ -108,7 +108,7 @@ class Failures:
     def description(self) -> str:
         """Name the failure scenarios for the verdict."""
         names = [scenario.colour.name for scenario in self.colours if scenario.colour and not is_tolerated(scenario)]
-        return _described_failures(self._relay.topology.tolerate, names)
+        return _described_failures(self._relay.topology, names)
 
     def checks(
         self, spread: ColourSpread | None, fails_run: Callable[[Draft], bool]
@@ -494,12 +494,11 @@ def _is_leaf(scenario: Scenario, pruner: Pruner) -> bool:
     )
 
 
-def _described_failures(tolerate: Tolerate | None, scenarios: Sequence[str]) -> str:
+def _described_failures(topology: Topology, scenarios: Sequence[str]) -> str:
     """Describe the failures that ``tolerate`` combines, and name the other failure scenarios."""
     parts = []
-    if tolerate is not None and tolerate.has_failures:
-        limits = ((case.brokers, case.links, case.groups, case.sites) for case in tolerate.cases)
-        parts.append(f"the loss of {describe_cases(limits)}")
+    if loss := tolerated_loss(topology):
+        parts.append(loss)
     if scenarios:
         parts.append(listed(scenarios))
     return "; ".join(parts)

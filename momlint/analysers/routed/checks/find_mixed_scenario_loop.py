@@ -43,12 +43,17 @@ def find(context: CheckContext) -> Iterator[Draft]:
             )
         )
     changing = f"{len(colours):,} of {counted(len(context.topology.colours), 'failure scenario')}"
+    message = phrase("mixed-colour-loop", colour=witness.colour, destination=witness.destination)
+    help_ = "run `momlint check --explain-transients` to search for an update order that avoids loops"
+    if context.topology.protocol == "shortest-path" and context.assumed == "heal" and not context.rows_are_recovery:
+        message = phrase("computed-routes-loop", colour=witness.colour, destination=witness.destination)
+        help_ = "the loop ends once all brokers know of the failure, so the topology needs no change"
     yield Draft(
         "MOM407",
         place,
-        phrase("mixed-colour-loop", colour=witness.colour, destination=witness.destination),
+        message,
         label=f"loops are possible in {changing}, for {counted(total, 'destination')} in total",
-        help="run `momlint check --explain-transients` to search for an update order that avoids loops",
+        help=help_,
         data={
             "colour": str(witness.colour),
             "destination": str(witness.destination),

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from momlint.base.access import Refused
 from momlint.base.phrasing import phrase
-from momlint.model.topology.validation.nearest import did_you_mean
+from momlint.model.topology.validation.nearest import did_you_mean, name_help
 
 #: The required columns.
 COLUMNS = ("broker", "to", "via", "colours")
@@ -107,10 +107,10 @@ class TableNames:
                 hints += 1
             if kind == "broker":
                 code, message = "MOM104", phrase("undeclared-broker", name=name, hint=hint)
-                help_ = _NO_PATTERNS if "*" in name else "declare it under `brokers:`"
+                help_ = _NO_PATTERNS if "*" in name else name_help(hint, "declare it under `brokers:`")
             elif kind == "colour":
                 code, message = "MOM102", phrase("undeclared-colour", name=name, hint=hint)
-                help_ = "declare it under `failures.colours`"
+                help_ = name_help(hint, "declare it under `failures.colours`")
             else:
                 code, message, help_ = "MOM102", phrase("empty-cell", unit=unit, name=name), "fill in the value"
             self.problems.append(RecoveryProblem(code, message, help_, position, places))

@@ -106,7 +106,10 @@ def _broker_limit(
         return FailureLimit("broker", entry.brokers)
     if not entry.brokers:
         message = phrase("requirement-needs-key", key="among", needed="brokers")
-        context.drafts.append(Draft("MOM102", place, message, "add `brokers: 1` beside it, or remove `among`"))
+        help_ = "add `brokers: 1` beside it, or remove `among`"
+        if entry.links:
+            help_ += "; it selects no links, so list a broker that a link may cut off under `failures.unprotected`"
+        context.drafts.append(Draft("MOM102", place, message, help_))
     if isinstance(entry.among, str):
         found = [brokers.look_up(entry.among, place.document, place.path, "value")]
     else:

@@ -16,7 +16,7 @@ from momlint.model.topology.resolution.scenarios import Scenarios
 from momlint.model.topology.resolution.topics import TopicResolver
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.spellings import SCENARIO_PATHS
-from momlint.model.topology.validation.nearest import broker_hint, did_you_mean
+from momlint.model.topology.validation.nearest import broker_hint, did_you_mean, name_help
 from momlint.source.node_names import sought_noun, worded_as
 
 #: The maximum number of unknown names of one kind that are reported individually.
@@ -61,17 +61,11 @@ class UnknownNames:
             self._report_clients()
         if not {"brokers", "links"} & self._context.lost:
             for number, (item, places) in enumerate(self._limited("MOM108", "link", self._links.unknown)):
-                self._report_name(
-                    "MOM108",
-                    phrase("unknown-link", item=item, hint=self._link_hint(item, number)),
-                    places,
-                    "refer to a link by its `id`, or by its brokers as `a--b` (`a->b` for a one-way link)",
-                )
+                self._report_link(item, places, number)
         for number, (name, places) in enumerate(self._limited("MOM102", "topic", self._topics.unknown)):
             hint = did_you_mean(name, self._topics.names) if number < _MAX_HINTS else ""
-            self._report_name(
-                "MOM102", phrase("undeclared-topic", name=name, hint=hint), places, "declare it under `topics:`"
-            )
+            help_ = name_help(hint, "declare it under `topics:`")
+            self._report_name("MOM102", phrase("undeclared-topic", name=name, hint=hint), places, help_)
         if "failures.colours" in self._context.lost or not (self._scenarios.unknown_colours or rows_without_colours):
             return
         if not self._scenarios.colour_index:
@@ -91,8 +85,27 @@ class UnknownNames:
                 "MOM102",
                 phrase("undeclared-colour", name=name, hint=hint),
                 places,
-                f"declare it under `failures.{key}`",
+                name_help(hint, f"declare it under `failures.{key}`"),
             )
+
+    def _report_link(self, item: str, places: list[Place], number: int) -> None:
+        """Report an unknown link. One similar link cannot stand for a pattern, which means a larger failure."""
+        if has_selector_syntax(item):
+            first, second = self._selectors_in(item)
+            hint = ""
+            help_ = f'write `{{between: ["{first}", "{second}"]}}` to name every link between these brokers'
+        else:
+            hint = self._link_hint(item, number)
+            help_ = "refer to a link by its `id`, or by its brokers as `a--b` (`a->b` for a one-way link)"
+        self._report_name("MOM108", phrase("unknown-link", item=item, hint=hint), places, help_)
+
+    def _selectors_in(self, item: str) -> tuple[str, str]:
+        """Return the ends of a pattern of links. Prefer those that both select brokers."""
+        splits = [*endpoint_splits(item, "--"), *endpoint_splits(item, "->")]
+        for ends in splits:
+            if all(self._brokers.selectable.select(end, {}) for end in ends):
+                return ends
+        return splits[-1] if splits else ("a-*", "b-*")
 
     def _report_broker(self, name: str, places: list[Place], *, with_hint: bool) -> None:
         is_pattern = has_selector_syntax(name) and _accepts_selector(places[0])
@@ -101,7 +114,8 @@ class UnknownNames:
             help_ = self._brokers.selectable.advice_for(name, {})
         else:
             hint = broker_hint(name, self._candidates(places)) if with_hint else ""
-            message, help_ = phrase("undeclared-broker", name=name, hint=hint), "declare it under `brokers:`"
+            message = phrase("undeclared-broker", name=name, hint=hint)
+            help_ = name_help(hint, "declare it under `brokers:`")
             if places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (link := self._link_with_one_dash(name)):
                 help_ = f"write `{link}` to name the link"
             elif has_selector_syntax(name) and self._brokers.selectable.select(name, {}):

@@ -54,6 +54,8 @@ class _Start(NamedTuple):
 
 #: The starts of an entry, for each of its rows or for None.
 _StartsByRow: TypeAlias = list[tuple[Row | None, list[_Start]]]
+#: The first mesh that links each two brokers, with the values of its variables for them.
+_Meshed: TypeAlias = dict[frozenset[str], tuple["LinkEntry", Bindings]]
 
 
 def expand_links(expansion: Expansion, first_free: int) -> None:
@@ -64,12 +66,13 @@ def expand_links(expansion: Expansion, first_free: int) -> None:
     expanders = [_LinkExpander(expansion, entry, ("links", index)) for index, entry in written]
     # Count the links of all entries first, so that too many are refused before any is made.
     all_starts = [expander.starts_by_row() if expander.is_shared else [] for expander in expanders]
+    meshed: _Meshed = {}
     for (index, entry), expander, starts in zip(written, expanders, all_starts, strict=True):
         if starts is None or expansion.checked.is_too_large:
             expansion.lose("links")
             continue
         if expander.is_shared:
-            matches = expander.matches(starts, first_free)
+            matches = expander.matches(starts, first_free, meshed)
             links += matches
             indices += range(first_free, first_free + len(matches))
             first_free += len(matches)
@@ -107,14 +110,14 @@ class _LinkExpander:
         # The keys of `alternatives` that have matched an end.
         self._used_keys: set[str] = set()
 
-    def matches(self, starts: _StartsByRow, first_index: int) -> list[LinkEntry]:
-        """Return the links of the entry. A mistake leaves none."""
+    def matches(self, starts: _StartsByRow, first_index: int, meshed: _Meshed) -> list[LinkEntry]:
+        """Return the links of the entry. A mistake leaves none. A mesh shares the links of those in `meshed`."""
         expansion, entry = self._expansion, self._entry
         used = sorted(set(variables_in(_attributes(entry))))
         by_key: dict[tuple[object, ...], _Pair] = {}
         for row, row_starts in starts:
             self._add_pairs(by_key, row, row_starts, used)
-        pairs = list(by_key.values())
+        pairs = [pair for pair in by_key.values() if not self._is_in_other_mesh(pair, meshed)]
         # Links share their attributes if these use the same values.
         attributes: dict[tuple[object, ...], LinkEntry] = {}
         links = []
@@ -130,10 +133,20 @@ class _LinkExpander:
             with expansion.in_row(pair.table_row):
                 links.append(self.with_alternatives(link, pair, ("links", index)))
                 expansion.add_match(("links", index), self._path, name, len(pairs), pair.bindings)
-        if not entry.for_each:
+        if not entry.for_each and (pairs or not by_key):
             self._check_pattern(pairs, links)
         self._locate_listed_ends(pairs, first_index)
         return links if self._has_unique_ids(pairs, links) else []
+
+    def _is_in_other_mesh(self, pair: _Pair, meshed: _Meshed) -> bool:
+        """Return whether this entry is a mesh, and an overlapping one has the same link. Record the link if not."""
+        entry = self._entry
+        if not entry.between or self.ends[0] != self.ends[1] or entry.for_each or entry.id or entry.alternatives:
+            return False
+        first, bindings = meshed.setdefault(frozenset((pair.tail, pair.head)), (entry, pair.bindings))
+        if first.between == entry.between:
+            return False  # A copy of an entry is a mistake.
+        return vars(substituted(_attributes(first), bindings)) == vars(substituted(_attributes(entry), pair.bindings))
 
     def _check_pattern(self, pairs: Sequence[_Pair], links: Sequence[LinkEntry]) -> None:
         """Report an entry without rows that leaves a variable unbound, or makes no link."""

@@ -8,14 +8,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from momlint.base.phrasing import Phrase, counted, listed, phrase, reworded
+from momlint.base.phrasing import Phrase, counted, fields_of, listed, phrase, reworded
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
 from momlint.model.topology.validation.corrected import corrected, is_unquoted_variable
+from momlint.model.topology.validation.examples import value_help
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
 from momlint.model.topology.validation.slots import home_of, known_fields, slot
-from momlint.model.topology.validation.unknown_keys import MeantKey, meant_key
+from momlint.model.topology.validation.unknown_keys import MeantKey, UnknownKey, meant_key
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
@@ -70,8 +71,8 @@ class Mistakes:
         self.root = root
         self.document = document
         self.drafts: list[Draft] = []
-        #: See `ValidatedDocument.valid_keys`.
-        self.valid_keys: dict[Place, list[str]] = {}
+        #: See `ValidatedDocument.unknown_keys`.
+        self.unknown_keys: dict[Place, UnknownKey] = {}
         self.indices: dict[int, dict[str, MappingEntry]] = {}
 
     def draft(self, place: Place, message: str, help_: str, related: Sequence[RelatedDraft] = ()) -> None:
@@ -96,7 +97,7 @@ class Mistakes:
                 missing = lacking.pop(path, [])
                 if not missing:
                     continue
-                place, message, help_ = self.explain_missing(detail["loc"], path, missing)
+                place, message, help_ = self.explain_missing(path, missing)
             else:
                 place, message, help_ = self.explain(detail, path, at_key)
             # Group errors by type, section and field.
@@ -149,21 +150,19 @@ class Mistakes:
             found=shape(node),
             hint=did_you_mean(node.text, words),
         )
-        return Draft("MOM102", Place(self.document, self.as_written(path), "value"), message, slot(path).description)
+        return Draft(
+            "MOM102", Place(self.document, self.as_written(path), "value"), message, "write one of these words"
+        )
 
     def is_misspelt(self, missing: tuple[str | int, ...], extras: Iterable[str]) -> bool:
         """Return whether one of the unknown fields is a misspelling of the missing field."""
         known = known_fields(missing[:-1])
         return any(meant_key((*missing[:-1], extra), known) == MeantKey(str(missing[-1])) for extra in extras)
 
-    def explain_missing(self, location: Path, path: Path, missing: Sequence[str]) -> tuple[Place, str, str]:
+    def explain_missing(self, path: Path, missing: Sequence[str]) -> tuple[Place, str, str]:
         place = Place(self.document, self.as_written(path), "key")
         names = listed(missing, len(missing))
-        return (
-            place,
-            phrase("missing-fields", label=self.label(path), names=names),
-            slot((*location[:-1], missing[0])).description,
-        )
+        return place, phrase("missing-fields", label=self.label(path), names=names), f"add {names}"
 
     def explain(self, detail: ErrorDetails, path: Path, at_key: bool) -> tuple[Place, str, str]:
         """Return the location, message and help text for a validation error."""
@@ -230,8 +229,10 @@ class Mistakes:
             limit = detail["ctx"]["le"]
             most = f"{limit:,.0f}" if limit <= LARGEST_COUNT else f"{limit:g}".replace("e+", "e")
             takes = phrase("at-most", takes=takes, most=most)
-        help_ = expected.description
-        if is_null(node) and takes == "an id":
+        help_ = value_help(detail["loc"], path)
+        if kind == "literal_error":
+            help_ = f"write `{fields_of(hint)['near']}`" if hint else "write one of these words"
+        elif is_null(node) and takes == "an id":
             help_ = "to use the word null as an id, put it in quotes"
         elif kind in ("momlint_number", "momlint_flag") and isinstance(node, ScalarNode) and "{" in node.text:
             help_ = "a variable must be the whole value here, and needs a `for_each` with rows in the same entry"
@@ -267,15 +268,13 @@ class Mistakes:
         if path[0] == "topics" and "availab" in key.lower():
             help_ = "a topic cannot require an availability; `momlint check --report availability` computes it"
             return Place(self.document, place_path, "key"), message, help_
-        if meant is not None and meant.advice:
-            return Place(self.document, place_path, "key"), message, meant.advice
-        if meant is not None:
-            message = phrase("with-suggestion", message=message, near=meant.key)
-        elif home is not None and home != path[0]:
-            where = f"under `{home}`" if home else "at the top level"
-            return Place(self.document, place_path, "key"), message, f"`{key}` belongs {where}"
         place = Place(self.document, place_path, "key")
-        self.valid_keys[place] = list(known)
+        if meant is None and home is not None and home != path[0]:
+            where = f"under `{home}`" if home else "at the top level"
+            return place, message, f"`{key}` belongs {where}"
+        self.unknown_keys[place] = UnknownKey(list(known), meant)
+        if meant is not None and not meant.advice:
+            message = phrase("with-suggestion", message=message, near=meant.key)
         return place, message, ""
 
     def label(self, path: Path) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import fields_of, phrase
 from momlint.base.spelling import nearest
 
 
@@ -22,3 +22,9 @@ def broker_hint(name: str, names: Collection[str]) -> str:
     qualifier, _, short_name = name.rpartition("/")
     spellings = [spelling for spelling in (f"{short_name}.{qualifier}", short_name) if qualifier and spelling in names]
     return phrase("did-you-mean", near=spellings[0]) if spellings else did_you_mean(name, names)
+
+
+def name_help(hint: str, otherwise: str) -> str:
+    """Return the help for an unknown name. It starts with the name that `hint` suggests, if there is one."""
+    near = fields_of(hint).get("near")
+    return otherwise if near is None else f"write `{near}`; if the name is right, {otherwise}"

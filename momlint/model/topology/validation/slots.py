@@ -12,17 +12,15 @@ from momlint.model.topology.model import Takes, TopologyFile
 
 
 class Slot(NamedTuple):
-    """The schema of one field in a topology file: its expected value (`takes`), description and any model."""
+    """The schema of one field in a topology file: its expected value (`takes`) and any model."""
 
     takes: str
-    description: str
     model: type[BaseModel] | None
 
 
 def slot(location: tuple[str | int, ...]) -> Slot:
     """Return the schema of the value that failed validation, or of its nearest known ancestor."""
     annotation, takes = _unwrap(TopologyFile)
-    description = ""
     for segment in location:
         if isinstance(segment, str) and segment.startswith("\0"):
             annotation, takes = _unwrap(_tagged(annotation, segment), takes)
@@ -31,14 +29,13 @@ def slot(location: tuple[str | int, ...]) -> Slot:
             if field is None:
                 break
             annotation, takes = _unwrap(field.annotation, _words(field.metadata))
-            description = field.description or ""
         elif get_origin(annotation) is dict:
             annotation, takes = _unwrap(get_args(annotation)[1])
         elif get_origin(annotation) is list:
             annotation, takes = _unwrap(get_args(annotation)[0])
         else:
             break
-    return Slot(takes, description, annotation if _is_model(annotation) else None)
+    return Slot(takes, annotation if _is_model(annotation) else None)
 
 
 def known_fields(location: tuple[str | int, ...]) -> dict[str, FieldInfo]:

@@ -13,10 +13,21 @@ _VERY_ALIKE = 0.8
 
 
 class MeantKey(NamedTuple):
-    """A valid key. It has `advice` if the user must do more than rename the unknown key."""
+    """A valid key. It has `advice` if the user must do more than rename the unknown key.
+
+    `if_routed` replaces that advice in a routed topology, if the key applies only to bridged ones.
+    """
 
     key: str
     advice: str = ""
+    if_routed: str = ""
+
+
+class UnknownKey(NamedTuple):
+    """The keys that may stand in place of an unknown key, and the one that it probably stands for."""
+
+    known: list[str]
+    meant: MeantKey | None
 
 
 _LINKS = MeantKey("links", "list them under `links`, as `[a, b]` for both directions or `{from: a, to: b}` for one")
@@ -33,7 +44,21 @@ _EXCEPTION = MeantKey(
     'leave out brokers in an end, as in `{name: "edge-*", except: [edge-1]}`, or block topics, as in '
     '`topics: [{filter: "debug/#", deny: true}, "#"]`',
 )
-_STANDBY = MeantKey("alternatives", "map an end to its standbys, as in `alternatives: {hub-a: [hub-b]}`")
+_STANDBY = MeantKey(
+    "alternatives",
+    "map an end to its standbys, as in `alternatives: {hub-a: [hub-b]}`",
+    if_routed="remove the field; routers take the shortest working path, so a high `cost` keeps a link in reserve",
+)
+_DURABLE = MeantKey(
+    "durable",
+    "write `durable: true` if the messages of an outage must arrive later",
+    if_routed="remove the field; a routed topology requires delivery after a failure with `failures.tolerate`",
+)
+_UNPROTECTED = MeantKey(
+    "among",
+    "list the brokers that a failure may cut off under `failures.unprotected`, or those that may fail under `among`",
+)
+_DURABLE_WORDS = "guaranteed reliable persistent"
 _ROWS = MeantKey("for_each", "repeat the entry with `for_each: sites.csv`, and use a column as `{site}`")
 _CLUSTERS = MeantKey(
     "links", "write a cluster as one broker, or tag its members and link them with `[{tag: core}, {tag: core}]`"
@@ -58,6 +83,7 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _DIRECTION: "direction directed bidirectional duplex one_way oneway two_way both host remote",
         _EXCEPTION: "except exclude deny",
         _STANDBY: "standby backup failover fallback",
+        _DURABLE: _DURABLE_WORDS,
         _ROWS: _ROW_WORDS,
         MeantKey("id"): "name",
         MeantKey("from"): "source src",
@@ -76,6 +102,7 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
     "topics": {
         _LABEL: _LABEL_WORDS,
         _ROWS: _ROW_WORDS,
+        _DURABLE: _DURABLE_WORDS,
         MeantKey("publishers"): "producer sender from",
         MeantKey("subscribers"): "consumer receiver to",
         MeantKey("topic"): "filter subject",
@@ -83,6 +110,7 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
     },
     "routing": {MeantKey("product"): "kind vendor"},
     "failures": {
+        _UNPROTECTED: "except exclude excluding exempt ignore skip without unprotected",
         MeantKey("machines"): "node host server worker vm",
         MeantKey("zones"): "az availability_zone availabilityzone rack",
         MeantKey("drains"): "eviction disruption upgrade maintenance",

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved_messages import RequiredMessage
     from momlint.model.topology.rows import Row
     from momlint.model.topology.validation.typed_variables import TypedVariable
+    from momlint.model.topology.validation.unknown_keys import UnknownKey
 
 T = TypeVar("T")
 Path: TypeAlias = tuple[str | int, ...]
@@ -104,7 +105,7 @@ class ValidatedDocument:
     - `is_too_large`: whether the expansion exceeds a limit. The topology is then not checked.
     - `typed_variables`: the values that only a row can validate, by the path of their entry. The model lacks them.
     - `rows`: the rows of each entry whose ``for_each`` is a table. The loader reads them.
-    - `valid_keys`: the keys that may stand in place of each unknown key. The loader lists them in the help.
+    - `unknown_keys`: what may stand in place of each unknown key. The loader words the help.
     - `order`: the position of each section in the source.
     """
 
@@ -118,7 +119,7 @@ class ValidatedDocument:
     messages: dict[str, RequiredMessage] = field(default_factory=dict)
     order: dict[str, int] = field(default_factory=dict)
     expanded: set[Path] = field(default_factory=set)
-    valid_keys: dict[Place, list[str]] = field(default_factory=dict)
+    unknown_keys: dict[Place, UnknownKey] = field(default_factory=dict)
     is_too_large: bool = False
     typed_variables: dict[Path, list[TypedVariable]] = field(default_factory=dict)
     rows: dict[Path, list[Row]] = field(default_factory=dict)
@@ -288,7 +289,7 @@ class _Check:
             if round_ == 0:
                 mistakes = Mistakes(self.root, self.document)
                 self.checked.drafts += mistakes.report(plain, details)
-                self.checked.valid_keys = mistakes.valid_keys
+                self.checked.unknown_keys = mistakes.unknown_keys
             removals: set[Path] = set()
             for detail in details:
                 path, _ = route_of(plain, detail["loc"])

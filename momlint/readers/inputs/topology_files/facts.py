@@ -21,7 +21,7 @@ from momlint.model.network.model import NodeId
 from momlint.model.network.peers import PeerKey, Resolution
 from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.load import LoadedTopology, broker_key_place, version_place
-from momlint.model.topology.validation.nearest import broker_hint
+from momlint.model.topology.validation.nearest import broker_hint, name_help
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.readers.inputs.joining import DeploymentPart
 from momlint.readers.inputs.model import DeclaredHosts, DeployedClient
@@ -157,8 +157,10 @@ def read_facts(
                 "remove `config`",
             )
         elif not (is_whole or (entry and entry.external)):  # The comparison reports a missing broker of a design.
-            message = phrase("broker-not-in-deployment", name=name, hint=broker_hint(name, [*configured, *implied]))
-            help_ = "`momlint inspect` lists the brokers; add `external: true` to a broker that runs elsewhere"
+            hint = broker_hint(name, [*configured, *implied])
+            message = phrase("broker-not-in-deployment", name=name, hint=hint)
+            help_ = "add `external: true` to a broker that runs elsewhere"
+            help_ = name_help(hint, help_) if hint else f"`momlint inspect` lists the brokers; {help_}"
             drafts.append(Draft("MOM104", broker_key_place(number, name), message, help_))
     # Resolve each address again with the declared hosts and names.
     by_label = {name.lower(): name for name in (*others, *config_paths(loaded))}

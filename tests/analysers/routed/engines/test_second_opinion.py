@@ -11,7 +11,7 @@ from momlint.analysers.routed.overlay import build, latency
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import engine, witnessed
 from momlint.model.topology.takeover import FailoverTargets
-from momlint.report.claims import confirmation
+from momlint.report.claims import proved
 
 SQUARE = """\
 momlint: 1
@@ -54,6 +54,11 @@ links: [{between: [a, b], cost: 2}, [a, c], [c, b]]
 topics: {t: {publishers: [a], subscribers: [b], max_hops: 1}}
 """
 PLACED = latency.placed
+
+
+def confirmation(report):
+    """Return the lines of the full verdict."""
+    return "\n".join(proved(report)[1])
 
 
 def at_last_target(overlay, colour, broker, takeover, role):

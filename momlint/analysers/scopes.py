@@ -1,0 +1,42 @@
+"""Words the failures that ``tolerate`` covers, for the scope of a verdict."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import LISTED
+from momlint.model.topology.tolerated import describe_cases
+
+if TYPE_CHECKING:
+    from momlint.model.topology.resolved import Topology
+
+
+def tolerated_loss(topology: Topology) -> str:
+    """Return a phrase such as ``the loss of any one link``, or an empty string if no element may fail."""
+    if topology.tolerate is None or not topology.tolerate.has_failures:
+        return ""
+    brokers = [broker.id for broker in topology.brokers]
+    limits = []
+    for case in topology.tolerate.cases:
+        of_brokers = case.brokers._replace(names=_as_patterns(case.brokers.names, brokers))
+        limits.append((of_brokers, case.links, case.groups, case.sites))
+    return f"the loss of {describe_cases(limits, single='one ')}"
+
+
+def _as_patterns(names: Sequence[str], brokers: Collection[str]) -> tuple[str, ...]:
+    """Shorten a long list of names. ``hub-*`` stands for several names if it matches no other of the `brokers`."""
+    if len(names) <= LISTED:
+        return tuple(names)
+    named, declared = Counter(map(_pattern_of, names)), Counter(map(_pattern_of, brokers))
+    shortened: dict[str, None] = {}
+    for name in names:
+        pattern = _pattern_of(name)
+        shortened[pattern if 1 < named[pattern] == declared[pattern] else name] = None
+    return tuple(shortened)
+
+
+def _pattern_of(name: str) -> str:
+    first_word, hyphen, _ = name.partition("-")
+    return f"{first_word}-*" if hyphen else name
