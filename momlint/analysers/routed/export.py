@@ -5,9 +5,8 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -22,53 +21,10 @@ from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.recovery.colours import FailedElements, groups_of, name_of_failure, tolerated
 from momlint.analysers.routed.recovery.implied import implied_failures
 from momlint.model.topology.resolved import Colour, Topology
-from momlint.model.topology.takeover import ROLES, split_brokers, targets_of
+from momlint.model.topology.takeover import split_brokers
 
 #: The most tolerated failures that get a colour in the delivery part of an SMT-LIB script.
 MAX_EXPORTED = 2_000
-
-
-class ExemptColours(NamedTuple):
-    """The colours in which a route need not deliver.
-
-    `unserved` holds those in which the publishers, and then the subscribers, of each broker have no working broker.
-    `cut_off` holds those in which ``failures.unprotected`` exempts a pair of homes.
-    """
-
-    unserved: tuple[Sequence[Sequence[int]], Sequence[Sequence[int]]]
-    cut_off: Mapping[tuple[int, int], Sequence[int]]
-
-    @classmethod
-    def of_failed_ends(cls, overlay: Overlay) -> ExemptColours:
-        """Return the exemptions of a topology without ``takeover`` and ``unprotected``."""
-        down = [np.flatnonzero(failed).tolist() for failed in overlay.failed_broker.T]
-        return cls((down, down), {})
-
-    @classmethod
-    def of_topology(cls, topology: Topology, overlay: Overlay) -> ExemptColours:
-        """Return the exemptions of the overlay's required pairs."""
-        unserved: dict[str, list[list[int]]] = {role: [] for role in ROLES}
-        for role in ROLES:
-            for home in range(overlay.n):
-                servers = [home, *targets_of(topology.takeover, home, role)]
-                unserved[role].append(np.flatnonzero(overlay.failed_broker[:, servers].all(axis=1)).tolist())
-        routes = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
-        cut_off: dict[tuple[int, int], list[int]] = {}
-        for colour in range(overlay.colours):
-            for route in routes[unprotected_cuts(topology, overlay, colour, routes).exempt].tolist():
-                cut_off.setdefault(overlay.keys.split_pair(route), []).append(colour)
-        return cls((unserved["publishers"], unserved["subscribers"]), cut_off)
-
-    def of(self, source: int, dest: int) -> tuple[int, ...]:
-        """Return the exempt colours of one route, ascending."""
-        return tuple(
-            sorted({*self.unserved[0][source], *self.unserved[1][dest], *self.cut_off.get((source, dest), ())})
-        )
-
-    def by_end(self) -> Iterator[tuple[str, int, Sequence[int]]]:
-        """Yield ``src`` or ``dest`` with each broker whose clients are unserved in some colours."""
-        for variable, colours_of in zip(("src", "dest"), self.unserved, strict=True):
-            yield from ((variable, broker, colours) for broker, colours in enumerate(colours_of) if colours)
 
 
 def with_budget_failures(topology: Topology) -> Topology:

@@ -132,15 +132,10 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
 def _smv(topology: Topology, arguments: RenderArguments) -> str:
     import numpy as np
 
-    from momlint.analysers.routed.export import (
-        ExemptColours,
-        hop_budgets,
-        ties_matter,
-        with_budget_failures,
-        with_split_routes,
-    )
+    from momlint.analysers.routed.export import hop_budgets, ties_matter, with_budget_failures, with_split_routes
     from momlint.analysers.routed.forwarding_rules import forwarding_rules
     from momlint.analysers.routed.overlay.build import build_overlay
+    from momlint.analysers.routed.overlay.exempt_colours import ExemptColours
     from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, render_overlay, render_takeover
     from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.vocabulary import names_of

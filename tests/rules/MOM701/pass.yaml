@@ -4,7 +4,7 @@ links:
   - {between: [1, 2]}
   - {between: [2, eu-west]}
   - {between: [eu-west, north sea]}
-  - {between: [1, north sea]}
+  - {between: [1, north sea], cost: 2}
 topics:
   weather: {publishers: [1], subscribers: [eu-west]}
 failures:

@@ -202,7 +202,8 @@ class EngineResults(SourceMap):
 
     def follows_hubs(self, sources: NDArray[np.integer], dests: NDArray[np.integer]) -> NDArray[np.bool_]:
         """Mark the pairs that have an edge, and whose messages follow configured routes between the hubs."""
-        transit, follows = self.overlay.transit, self.is_hub_routed[dests]
+        transit = self.overlay.transit
+        follows: NDArray[np.bool_] = self.is_hub_routed[dests]
         return follows if transit is None else follows & ~(transit[sources] & transit[dests])
 
     def chooses_hubs(self, sources: NDArray[np.integer], dests: NDArray[np.integer]) -> NDArray[np.bool_]:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 import numpy as np
 
-from momlint.analysers.routed.export import ExemptColours
+from momlint.analysers.routed.overlay.exempt_colours import ExemptColours
 from momlint.analysers.routed.overlay.moves import Moves, moves
 from momlint.analysers.routed.smv.rules import SmvRules
 from momlint.analysers.routed.specs.properties import takeover_properties

@@ -146,7 +146,7 @@ class UplinkNetwork:
             colours, _, brokers = part.keys.split(part.delta_key)
             deltas = np.array((colours, brokers, part.delta_next))[:, is_compared[brokers]]
             tables.append(np.append(part.base[dest][is_compared], deltas))
-        return not np.array_equal(*tables)
+        return not np.array_equal(tables[0], tables[1])
 
     def _in_core(self, failed: Failed) -> Failed:
         """Return the part of a failure that can change a crossing."""
