@@ -101,7 +101,9 @@ def _wrong_filters(text: str) -> Iterator[str]:
 class _YamlMistakes:
     def __init__(self, text: str, brokers: Sequence[str]) -> None:
         self._lines = text.splitlines()
-        self._values = list(_walk(yaml.compose(text)))
+        root = yaml.compose(text)
+        assert root is not None
+        self._values = list(_walk(root))
         self._brokers = brokers
 
     def all(self) -> Iterator[Mistake]:

@@ -59,7 +59,7 @@ def _stranded(estate: Estate, finding: Finding) -> Sequence[int]:
 
 def add_suspects(estate: Estate, findings: Mapping[int, Finding]) -> dict[int, Finding]:
     """Return those of the findings that get a root cause, by the same index."""
-    explained = {}
+    explained: dict[int, Finding] = {}
     for indices, stranded in _by_cut(estate, findings):
         members = [findings[index] for index in indices]
         cause = _missing_link(estate, members, stranded)

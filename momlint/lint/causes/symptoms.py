@@ -87,7 +87,8 @@ class Symptoms:
         self.cited: set[tuple[str, int]] = set()
         self.suspicious: set[tuple[str, int]] = set()
         for finding in findings[:_MAX_CITING]:
-            lines = [(cited.file, cited.span.start.line) for cited in (finding, *finding.related, *finding.steps)]
+            lines = [(finding.file, finding.span.start.line)]
+            lines += [(cited.file, cited.span.start.line) for cited in (*finding.related, *finding.steps)]
             self.cited.update(lines)
             if is_about_input(finding):
                 self.suspicious.update(lines)

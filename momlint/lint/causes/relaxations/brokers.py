@@ -36,7 +36,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
 def _possible_relays(symptoms: Symptoms) -> dict[int, float]:
     """Rate the brokers without ``transit`` that have a link to a broker of the samples, and to another."""
     graph, ratings = symptoms.estate.graph, {}
-    ends = set()
+    ends: set[int] = set()
     for sample, failure in zip(symptoms.samples, symptoms.failures, strict=True):
         ends.update(graph.ends_of(sample, failure) or ())
     for number, broker in enumerate(symptoms.estate.topology.brokers):
