@@ -58,6 +58,8 @@ class Request:
     - `only_delivery`: if set, the caller needs only the undelivered messages, in normal operation and in these colours.
     - `only_keys`: if set, the caller needs only the states of these entries of ``topics``. Others may stay unchecked.
     - `is_trial`: whether the caller needs only to know the faults, without their repairs or the solver's confirmation.
+      A bridged analysis then stops at a loop.
+    - `is_replay`: whether a trial also omits unused filters and standby addresses, and failures after a loss.
     - `has_input_error`: whether an error in the topology file already fails the run.
     - `fails_run`: returns whether a finding certainly fails the run or its proof. The solver then confirms little.
     """
@@ -76,6 +78,7 @@ class Request:
     only_delivery: tuple[str, ...] | None = None
     only_keys: frozenset[str] | None = None
     is_trial: bool = False
+    is_replay: bool = False
     has_input_error: bool = False
     fails_run: Callable[[Draft], bool] = _may_be_hidden
 
@@ -85,8 +88,8 @@ class Outcome:
     """The results of an analysis, apart from its ordinary findings.
 
     `verdicts` holds MOM901 and MOM902. `summary` and `proof` are added to the report's totals. `certificates` holds
-    certificate records, and `uncertified` explains any that are missing. `is_stopped` says that an input error has
-    ended the analysis before its search.
+    certificate records, and `uncertified` explains any that are missing. `is_stopped` says that an input error, or a
+    loop in a trial, has ended the analysis early.
     """
 
     summary: Summary

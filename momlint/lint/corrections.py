@@ -383,7 +383,7 @@ def lead_to_corrections(result: FileResult, opened: Opened, options: Options, se
         if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
             continue
         # A suppression comment may stand at the line of a correction.
-        if finding.root_cause is not None and finding.root_cause.edits and not result.suppressions:
+        if finding.root_cause is not None and not result.suppressions:
             continue
         if corrections := corrector.of_finding(finding).corrections:
             result.findings[index] = at_correction(finding, corrections, corrector.required)

@@ -85,6 +85,7 @@ class Options:
     former: Mapping[str, bytes] = field(default_factory=dict)
     #: As in `Request`.
     is_trial: bool = False
+    is_replay: bool = False
     #: Whether an error may shorten the search; see `momlint.lint.errors`.
     stops_early: bool = True
     #: The packaging that was read from standard input, by the file name that stands for it.
@@ -131,6 +132,7 @@ class Options:
             only_delivery=only_delivery,
             only_keys=self.only_keys,
             is_trial=self.is_trial,
+            is_replay=self.is_replay,
         )
 
     def access(self, file: str) -> Access:

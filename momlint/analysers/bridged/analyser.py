@@ -89,6 +89,7 @@ class _BridgedAnalysis:
         self.outcomes: Outcomes | None = None
         #: The result for the requirements in normal operation, unless a limit has ended their check.
         self.verdict: DeliveryVerdict | None = None
+        self._is_stopped = False
         self.required_routes = 0
         self._slowest_ms = 0.0
         #: The number of failure scenarios.
@@ -137,13 +138,16 @@ class _BridgedAnalysis:
         loop_drafts, looping = diagnosis.loops(outcomes, adviser, leaf_nodes.reported)
         looping |= leaf_nodes.reported
         yield from (*leaf_nodes.drafts, *self.selected(loop_drafts))
+        if request.is_trial and loop_drafts:
+            self._is_stopped = True
+            return
         duplicate_drafts, duplicating = diagnosis.duplicates(outcomes, adviser, looping)
         yield from self.selected(duplicate_drafts)
 
         parts = [*self._filter_checks(outcomes, adviser, looping | duplicating), *self._delivery_checks(outcomes)]
         for subject, part, needed_by in parts:
             yield from self.selected(self._questions.findings(subject, part, needed_by))
-        if outcomes.finished:
+        if outcomes.finished and not (request.is_replay and self._delivery_drafts):
             yield from self.selected(self._failures(outcomes, looping, duplicating))
         if self.topology.takeover_places:
             from momlint.analysers.bridged.fault_tolerance.failed_targets import failed_targets
@@ -172,7 +176,7 @@ class _BridgedAnalysis:
             return self.loaded.locate(place)[:2]
 
         parts: list[_Part] = []
-        if outcomes.whole:
+        if outcomes.whole and not self.request.is_replay:
             parts += [
                 (phrase("loop-prevention-check"), lambda: self._guarded_loops(outcomes, adviser, reported), ()),
                 (phrase("unused-filter-check"), lambda: filters.dead_filters(outcomes, where), ()),
@@ -409,7 +413,8 @@ class _BridgedAnalysis:
             self.ask(phrase("address-choice-check"), failures.picks)
         for subject, check in failures.checks(self.request.spread, self.request.fails_run):
             self.ask(subject, check, lambda: failures.open_keys)
-        self.ask(phrase("standby-check"), failures.single_moves)
+        if not self.request.is_replay:
+            self.ask(phrase("standby-check"), failures.single_moves)
         self.undecided[:] = dict.fromkeys(self.undecided)
         self.scenarios, self._scenario_description = failures.scenarios, failures.description
         return failures.drafts
@@ -572,6 +577,7 @@ class _BridgedAnalysis:
                 gaps=tuple(self.gaps),
             ),
             unanswered(topology.place, self.undecided, self.disagreements),
+            is_stopped=self._is_stopped,
         )
 
 

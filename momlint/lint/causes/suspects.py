@@ -11,8 +11,6 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-import networkx as nx
-
 from momlint.analysers.unprotected import with_uplink_advice
 from momlint.base.phrasing import listed
 from momlint.base.spelling import WORD
@@ -77,13 +75,15 @@ def _by_cut(estate: Estate, findings: Mapping[int, Finding]) -> Iterator[tuple[l
     """Yield the indices of each group of findings, and the brokers that they cut off."""
     entry_of = {broker: position for position, entry in enumerate(estate.brokers) for broker in entry.members}
     cuts = {index: _stranded(estate, finding) for index, finding in findings.items()}
-    joined: nx.Graph[tuple[str, int]] = nx.Graph()
+    groups: dict[frozenset[int], list[int]] = {}
     for index, stranded in cuts.items():
-        for broker in filter(entry_of.__contains__, stranded):
-            joined.add_edge(("finding", index), ("entry", entry_of[broker]))
-    for component in nx.connected_components(joined):
-        indices = sorted(index for kind, index in component if kind == "finding")
-        yield indices, _innermost(cuts[index] for index in indices)
+        entries = frozenset(entry_of[broker] for broker in stranded if broker in entry_of)
+        if entries:
+            overlapping = [others for others in groups if not others.isdisjoint(entries)]
+            joined = [member for others in overlapping for member in groups.pop(others)]
+            groups[entries.union(*overlapping)] = [*joined, index]
+    for indices in groups.values():
+        yield sorted(indices), _innermost(cuts[index] for index in indices)
 
 
 def _is_starved(finding: Finding, losses: Sequence[Finding]) -> bool:

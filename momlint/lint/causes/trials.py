@@ -29,8 +29,10 @@ if TYPE_CHECKING:
     from momlint.lint.results import FileResult
     from momlint.readers.inputs.opened import Opened
 
-#: The work of all replays. Reading costs the size of the topology and `_OVERHEAD`, and a replay several times that.
-_BUDGET, _OVERHEAD, _REPLAY_FACTOR, _WHOLE_FACTOR = 7_000, 25, 2, 6
+#: The work of all replays, which takes about as long as momlint's start. One unit is the reading of one link.
+_BUDGET: Final = 7_000
+#: The fixed work of reading a topology and of a routed check, and that of following one class of bridged topics.
+_PER_READING, _PER_ROUTED_CHECK, _PER_CLASS = 40, 350, 8
 #: This many edits are read even in a topology that is too large for the budget.
 _MIN_READINGS: Final = 2
 #: A topology up to this size gets `_WHOLE_CHECKS`. A larger one gets one, and its replays use a miniature.
@@ -109,7 +111,7 @@ class Trials:
     @cached_property
     def before(self) -> Checked:
         """Return the check without an edit. The run's own check serves, unless it has left out some rules."""
-        return self._of_run or self.check(self._opened)
+        return self._of_run or self.check(self._opened, is_free=True)
 
     @property
     def is_exhausted(self) -> bool:
@@ -134,21 +136,23 @@ class Trials:
         except (OSError, UsageError):
             return None  # The edit has made it another kind of file.
         topology = opened.topologies[0].topology if len(opened.topologies) == 1 else None
-        self._work_left -= _OVERHEAD + (0 if topology is None else size_of(topology))
+        self._work_left -= _PER_READING + (0 if topology is None else size_of(topology))
         original = self._estate.topology
         # An error of input may have dropped most links.
         if topology is None or not (original.incomplete or len(topology.links) <= self._most_links):
             return None
         return opened
 
-    def check(self, opened: Opened, *, is_replay: bool = False) -> Checked:
+    def check(self, opened: Opened, *, is_replay: bool = False, is_free: bool = False) -> Checked:
         """Check a topology. Only a bridged one can need the solver, to search its tolerated failures."""
         topology = topology_of(opened)
-        needs_solver = topology.protocol == "relay" and topology.tolerate is not None and not is_replay
-        if is_replay:
-            self._work_left -= _REPLAY_FACTOR * (_OVERHEAD + size_of(topology))
-        options = replace(self._options, engine="auto" if needs_solver else "graph")
+        is_bridged = topology.protocol == "relay"
+        needs_solver = is_bridged and topology.tolerate is not None and not is_replay
+        options = replace(self._options, engine="auto" if needs_solver else "graph", is_replay=is_replay)
         result = check_variant(opened, options, FleetServices())
+        if not is_free:
+            work = _PER_CLASS * result.proof.questions if is_bridged else _PER_ROUTED_CHECK
+            self._work_left -= work + 2 * size_of(topology)
         return Checked.of(result, topology)
 
     def in_full(self, edits: Edits) -> Checked | None:
@@ -164,9 +168,7 @@ class Trials:
 
     def _whole_check(self, opened: Opened) -> Checked:
         self._checks_left -= 1
-        if self._has_cheap_checks:
-            self._work_left -= _WHOLE_FACTOR * (_OVERHEAD + size_of(topology_of(opened)))
-        return self.check(opened)
+        return self.check(opened, is_free=self._checks_left >= 0)
 
     def remember(self, edits: Edits, checked: Checked) -> None:
         """Keep a check of the whole topology that has run for another reason."""
@@ -216,7 +218,7 @@ class Replay:
             return None
         narrowed = self._narrowed(opened)
         if narrowed is opened and not self._shortening:
-            after = self._trials.check(opened, is_replay=True)
+            after = self._trials.check(opened)
             self._trials.remember(edits, after)
             return len(after.faults) if after.improves_on(self._trials.before) else None
         after = self._replayed(narrowed)

@@ -60,9 +60,11 @@ def _guards(symptoms: Symptoms, routing: WrittenNode) -> Iterator[Relaxation]:
     if topology.product is not None and routing.value("guard") is None:
         return  # The product decides.
     guard = routing.value("guard")
-    rated = Rated(symptoms.estate.files, routing, 2.0 if guard is None else 3.0)
+    # Only split horizon gives `connection` a meaning.
+    is_intended = guard is not None or any(link.connection for link in topology.links)
+    rated = Rated(symptoms.estate.files, routing, 4.0 if is_intended else 2.0)
     for key, value in (("split_horizon", "connection"), ("visited", "broker")):
-        tier = Tier.OMISSION if key == "split_horizon" and guard is not None else Tier.GUESS
+        tier = Tier.OMISSION if key == "split_horizon" and is_intended else Tier.GUESS
         if guard is None:
             yield from rated.setting(tier, routing.node, "guard", f"{{{key}: {value}}}", _HAS_GUARD)
         else:

@@ -124,7 +124,7 @@ def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
         if any(pattern.match(name) is not None for name in failed):
             for siblings in Slots(estate).sibling_patterns(end.text):
                 standbys = f"{{{as_yaml(end.text)}: [{as_yaml(siblings)}]}}"
-                yield from rated.setting(Tier.OMISSION, rated.entry.node, "alternatives", standbys)
+                yield from rated.raised(2).setting(Tier.OMISSION, rated.entry.node, "alternatives", standbys)
 
 
 def _as_standbys(rated: Rated) -> Iterator[Relaxation]:

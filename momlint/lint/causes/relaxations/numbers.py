@@ -39,7 +39,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
     budgets = [float(str(sample.data["allowed_ms"])) for sample in symptoms.samples if "allowed_ms" in sample.data]
     # A latency looks like a slip if it uses up a budget alone, or is far above all others.
     distinct = sorted({link.latency_ms for link in estate.topology.links}, reverse=True)
-    outlier = min([*budgets, *(_FAR_ABOVE * second for second in distinct[1:2] if second)], default=math.inf)
+    outlier = min([*budgets[:1], *(_FAR_ABOVE * second for second in distinct[1:2] if second)], default=math.inf)
     if budgets:
         yield from _smaller(estate, latencies, outlier)
     if not (estate.is_bridged or estate.topology.routes_by_latency):

@@ -56,7 +56,7 @@ class _Variants:
         self._symptoms = symptoms
         self._slots = Slots(symptoms.estate)
         self._widens = not symptoms.faults.isdisjoint((Fault.LOSS, Fault.DELAY))
-        self._narrows = not symptoms.faults.isdisjoint((Fault.EXCESS, Fault.DELAY))
+        self._narrows = Fault.EXCESS in symptoms.faults
 
     def of(self, rated: Rated, selectors: Node, *, are_targets: bool = False) -> Iterator[Relaxation]:
         """Yield the variants of a selector, or of a list of them."""
@@ -64,6 +64,8 @@ class _Variants:
             yield from self._of_list(rated, selectors)
         written = rated.files.text_at(rated.entry.file, rated.entry.node.span)
         variables = list(dict.fromkeys(match[0] for match in VARIABLE.finditer(written)))
+        for row in rated.entry.rows[:1]:
+            variables += [f"{{{heading}}}" for heading in row.entry.table.headings if f"{{{heading}}}" not in variables]
         for selector in scalars_in(selectors):
             for position, slot in enumerate(self._slots.of(selector.text)):
                 for tier, text, bonus in self._in_slot(rated, selector, slot, variables):
@@ -87,10 +89,10 @@ class _Variants:
         bonus = 2.0 if reaches and slot.is_literal else 0.0
         lines = range(rated.entry.node.span.start.line, rated.entry.node.span.end.line + 1)
         is_suspicious = any((rated.entry.file, line) in symptoms.suspicious for line in lines)
-        if slot.is_literal or (slot.text == "*" and (self._narrows or is_suspicious)):
+        if slot.is_literal or (slot.text == "*" and (self._narrows or is_suspicious or Fault.DELAY in symptoms.faults)):
             for variable in variables:
                 if variable not in selector.text and self._may_bind(rated, variable, values):
-                    yield Tier.OMISSION, variable, bonus
+                    yield (Tier.SLIP if is_suspicious else Tier.OMISSION), variable, bonus + is_suspicious
         is_family = slot.is_declared or len(values) <= _MAX_SIBLINGS
         most_links = max(_MAX_LINKS, 4 * len(symptoms.estate.topology.links))
         # In place of a variable, a wildcard would join brokers that the author has kept apart.
@@ -98,13 +100,16 @@ class _Variants:
             yield Tier.OMISSION, "*", bonus
         if slot.text == "*" and self._narrows:
             yield from ((Tier.OMISSION, value, -0.5) for value in sorted(values)[:_MAX_VALUES])
-        if slot.is_literal and rated.rating:
+        if slot.is_literal and rated.rating and (is_suspicious or symptoms.faults != {Fault.DELAY}):
             for value in others[: _MAX_VALUES * (2 if is_suspicious else 1)]:
                 yield (Tier.SLIP if is_suspicious else Tier.GUESS), value, 2.0 * (value in reaches)
 
     def _may_bind(self, rated: Rated, variable: str, values: dict[str, list[int]]) -> bool:
         """Return whether a variable of the entry has a value that brokers have in a slot."""
         estate = self._symptoms.estate
+        for row in rated.entry.rows[:1]:
+            for column in row.entry.table.columns_named(variable.strip("{}")):
+                return row.entry.table.rows[row.number][column] in values
         for link in rated.entry.members[:1]:
             match = estate.loaded.origins.match_at(estate.topology.links[link].place)
             value = (match.values or {}).get(variable.strip("{}")) if match else None

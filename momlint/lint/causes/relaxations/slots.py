@@ -60,7 +60,9 @@ class Slots:
         return sorted(dict.fromkeys(slots), key=lambda slot: len(slot.after))
 
     def _declared(self, selector: str) -> Iterator[Slot]:
-        for template in self._templates:
+        """Yield the slots of the most specific entry that matches a selector."""
+        matching = (key for key in self._templates if NamePattern.parse(key, {}).match(selector) is not None)
+        for template in sorted(matching, key=lambda key: -len(VARIABLE.sub("", key)))[:1]:
             values = NamePattern.parse(template, {}).match(selector) or {}
             for variable, text in values.items():
                 before, _, after = substitute(template, {**values, variable: _MARK}).partition(_MARK)
@@ -74,12 +76,13 @@ class Slots:
             pattern = NamePattern.parse(slot.filled("{_slot}"), {})
             self._values[key] = {}
             for broker, name in enumerate(self._names):
-                if (values := pattern.match(name)) is not None:
-                    self._values[key].setdefault(values["_slot"], []).append(broker)
+                # If the other variables can take a part of the text, the shortest reading is the slot's own.
+                if texts := [values["_slot"] for values in pattern.readings(name)]:
+                    self._values[key].setdefault(min(texts, key=len), []).append(broker)
         return self._values[key]
 
     def sibling_patterns(self, selector: str) -> Iterator[str]:
-        """Yield the selector with ``*`` in each literal slot that has other values."""
-        for slot in self.of(selector):
-            if slot.is_literal and len(self.values(slot)) > 1:
+        """Yield the selector with ``*`` in its last slot and in each literal one, if brokers differ there."""
+        for position, slot in enumerate(self.of(selector)):
+            if (slot.is_literal or position == 0) and slot.text != "*" and len(self.values(slot)) > 1:
                 yield slot.filled("*")
