@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from functools import cached_property
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, beginning, whole
-from momlint.analysers.bridged.model.form import Need
+from momlint.analysers.bridged.model.form import Arc, ArcFilter, Need
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
@@ -63,7 +63,9 @@ class FilterUsage:
             position for position in range(len(self._relay.arcs[arc].entries)) if (arc, position) not in self._used
         ]
         coverage = self._outcomes.coverage
-        if unused and coverage is not None and arc in coverage.scope.shortened:
+        if coverage is None or not unused:
+            return unused
+        if arc in coverage.scope.shortened or self._relay.arcs[arc].tail in self._shortened_into:
             # The search did not follow the topics that end at the receiver.
             return [
                 position for position in unused if position in self.shadows(arc) or not self._may_take(arc, position)
@@ -76,28 +78,47 @@ class FilterUsage:
         pattern = entries[position].pattern
         if pattern is None:
             return bool(self._arrivals[tail])
-        before = (entry.pattern for entry in entries[:position] if entry.pattern is not None)
-        earlier = [other for other in before if overlap(prefix_of(other), prefix_of(pattern))]
-        return self._matches_published(tail, pattern, earlier)
+        return self._matches_published(tail, pattern, _earlier(entries, position))
+
+    @cached_property
+    def _shortened_into(self) -> dict[int, list[Arc]]:
+        """Return the arcs into each broker on which the search has omitted the topics that end there."""
+        coverage, arcs = self._outcomes.coverage, defaultdict(list)
+        for number in sorted(coverage.scope.shortened if coverage else ()):
+            arcs[self._relay.arcs[number].head].append(self._relay.arcs[number])
+        return arcs
 
     def _matches_published(self, broker: int, pattern: Pattern, earlier: Sequence[Pattern] = ()) -> bool:
-        """Return whether a published topic of a shared class matches a filter at a broker, and no `earlier` one.
+        """Return whether a published topic of a shared class matches a filter at a broker, and no `earlier` one."""
+        if self._has_topic(broker, [pattern], earlier):
+            return True
+        for arc in self._shortened_into.get(broker, ()):  # These arcs rename nothing.
+            for position, entry in enumerate(arc.entries):
+                if entry.deny or not overlap(prefix_of(entry.pattern), prefix_of(pattern)):
+                    continue
+                both = [pattern] if entry.pattern is None else [pattern, entry.pattern]
+                if self._has_topic(arc.tail, both, [*earlier, *_earlier(arc.entries, position)]):
+                    return True
+        return False
 
-        Such a class may hold more topics than are published, and a filter may match only a part of it.
+    def _has_topic(self, broker: int, matching: Sequence[Pattern], excluded: Sequence[Pattern]) -> bool:
+        """Return whether the search has brought a published topic to a broker that fits some filters and not others.
+
+        A shared class may hold more topics than are published, and a filter may match only a part of it.
         """
-        classes, (published, index) = self._outcomes.classes, self._published
+        carried, (published, index) = self._outcomes.classes.carried, self._published
         for topic_class, name in self._arrivals[broker]:
-            if not overlap(prefix_of(pattern), topic_class.prefix(name)):
+            if not overlap(prefix_of(matching[0]), topic_class.prefix(name)):
                 continue
             if name.is_fixed:
-                if self._sets.contains(Constrained((whole(pattern),), tuple(map(whole, earlier))), name.add):
+                if self._sets.contains(Constrained((*map(whole, matching),), (*map(whole, excluded),)), name.add):
                     return True
                 continue
-            matching = classes.carried(pattern, name, topic_class)
-            inside, outside = topic_class.topics.part(matching)
-            outside += tuple(classes.carried(other, name, topic_class) for other in earlier)
-            for number in index.along(max(topic_class.topics.beginning, beginning(matching), key=len)):
-                if self._sets.example(Constrained((*inside, whole(published[number])), outside)) is not None:
+            first, *others = (carried(pattern, name, topic_class) for pattern in matching)
+            inside, outside = topic_class.topics.part(first)
+            outside += tuple(carried(pattern, name, topic_class) for pattern in excluded)
+            for number in index.along(max(topic_class.topics.beginning, beginning(first), key=len)):
+                if self._sets.example(Constrained((*inside, *others, whole(published[number])), outside)) is not None:
                     return True
         return False
 
@@ -188,3 +209,10 @@ class FilterUsage:
             if need.pattern is not None and need.pattern.is_topic:
                 topics[prefix_of(need.pattern)].append(need)
         return topics
+
+
+def _earlier(entries: Sequence[ArcFilter], position: int) -> list[Pattern]:
+    """Return the filters before a position that may take some of its topics."""
+    prefix = prefix_of(entries[position].pattern)
+    before = (entry.pattern for entry in entries[:position] if entry.pattern is not None)
+    return [pattern for pattern in before if overlap(prefix_of(pattern), prefix)]

@@ -434,3 +434,10 @@ def test_the_overlaps_of_an_entry_are_one_subscription():
     }
     links = link("plant", "hub"), link("lab", "hub"), link("hub", "cloud", demand_hops=1, per_subscription=True)
     assert result(*links, topics=topics) == PROVED
+
+
+@pytest.mark.parametrize(("forwarded", "unused"), [("#", []), ("line/#", ["cmd/#"])])
+def test_a_filter_is_matched_by_a_topic_that_split_horizon_stops(forwarded, unused):
+    bridge = link("hub", "cloud", forwarded, connection="wan"), link("cloud", "hub", "cmd/#", connection="wan")
+    report = momlint.check_text(text_of({"between": ["plant", "hub"]}, *bridge, publications=at(plant="#")))
+    assert [finding.data["filter"] for finding in report.findings if finding.code == "MOM805"] == unused
