@@ -187,3 +187,18 @@ topics:
     helps = {finding["help"] for finding in report["findings"] if finding["code"] == "MOM803"}
     assert helps == {"change `order` to `orders`"}
     assert 1 <= len(trials) <= 3
+
+
+@pytest.mark.parametrize("routing", ["", "routing: {product: mosquitto}\n"], ids=["routed", "bridged"])
+def test_a_row_that_a_link_misses_gets_one_block(run, routing):
+    Path("shops.csv").write_text("id,region\n1,eu\n2,EU\n3,us\n4,eu\n")
+    Path("topology.yaml").write_text(f"""\
+momlint: 1
+brokers: {{hq: , hub-eu: , hub-us: , "shop-{{id}}": {{for_each: shops.csv, site: "{{region}}"}}}}
+links: [[hq, "hub-*"], ["hub-{{r}}", {{name: "shop-*", site: "{{r}}"}}]]
+topics: {{prices: {{publishers: [hq], subscribers: ["shop-*"]}}}}
+{routing}""")
+    ran = run("check", "topology.yaml")
+    assert ran.code == 1
+    assert [line.strip() for line in ran.out.splitlines() if "-->" in line] == ["--> shops.csv:3:3"]
+    assert "change `EU` to `eu`" in ran.out

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.base.name_patterns import VARIABLE, substitute
+from momlint.base.phrasing import fields_of
 from momlint.findings.root_causes import TextEdit
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.relaxations.links import ends_of
 from momlint.source.nodes import ScalarNode
 
 if TYPE_CHECKING:
+    from momlint.findings import Finding
     from momlint.lint.causes.symptoms import Symptoms
     from momlint.source.tables import Table
 
 #: The rows of this many brokers try this many other values of each column.
 _MAX_BROKERS, _MAX_VALUES = 2, 2
+#: A finding already names a missed cell, so it comes before the other slips.
+_MISSED_RATING = 10.0
 
 
 def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
@@ -37,6 +41,17 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
                     continue
                 for variable in variables:
                     yield from _other_values(symptoms, table, number, columns[variable], weights[name])
+
+
+def missed_cells(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Relaxation]:
+    """Yield the spelling that a selector wants, for each cell that is the only one of its finding (MOM113)."""
+    for finding in findings:
+        fields = fields_of(finding.phrase) if finding.reason == "misses-cell" else {}
+        meant = fields_of(fields.get("why", "")).get("meant")
+        if meant is not None and symptoms.estate.files.text_at(finding.file, finding.span) == fields["cell"]:
+            edits = (TextEdit(finding.file, finding.span, meant),)
+            instruction = f"change `{fields['cell']}` to `{meant}`"
+            yield Relaxation(Tier.SLIP, _MISSED_RATING, finding.file, finding.span, edits, instruction)
 
 
 def _other_values(symptoms: Symptoms, table: Table, row: int, column: int, weight: float) -> Iterator[Relaxation]:

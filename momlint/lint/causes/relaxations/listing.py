@@ -27,7 +27,7 @@ _MAX_SPELLINGS: Final = 4
 
 def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding], corrector: Corrector) -> list[Relaxation]:
     """Return each relaxation once, by tier and rating."""
-    relaxations = list(_spellings(symptoms, findings, corrector))
+    relaxations = [*cells.missed_cells(symptoms, findings), *_spellings(symptoms, findings, corrector)]
     topology = symptoms.estate.topology
     # Without requirements, any edit that stops the messages would seem to repair a loop.
     states_all_traffic = bool(topology.topics or topology.subscriptions) and not topology.partial_topics
