@@ -26,6 +26,8 @@ _REPLACED_REASONS = {
     "chart-values-invalid": "chart-release-changed()",
     "replicas-with-cluster-fault": "cluster-does-not-form(why: `{why}`)",
 }
+#: Maps a reason to the one from which it was split. They have the same fields, and the earlier one identifies both.
+_SPLIT_REASONS = {"computed-routes-loop": "mixed-colour-loop"}
 #: Maps a reason to the rule under which 0.3.0 reported its fault.
 _REPLACED_CODES = {"replicas-with-cluster-fault": "MOM835"}
 #: A finding in an imported topology starts with its location in the original config file.
@@ -48,6 +50,8 @@ def released(code: str, message: str) -> ReleasedWording:
 
 def wordings(code: str, message: str) -> list[ReleasedWording]:
     """Return each form of a finding that a release may have stored, starting with the one that identifies it."""
+    if isinstance(message, Phrase) and message.reason in _SPLIT_REASONS:
+        message = Phrase(message, _SPLIT_REASONS[message.reason], message.fields, message.recorded)
     forms = _early_wordings(code, message)
     if isinstance(message, Phrase) and any(part.reason in _REPLACED_REASONS for part in _phrases(message)):
         forms.append(ReleasedWording(replaced_code(message) or code, _render(message, _REPLACED_REASONS)))

@@ -94,8 +94,10 @@ def run_checks(
 
 def _of_description(opened: Opened, options: Options) -> list[Finding]:
     """Return the mistakes in the topology file of a deployment. They concern each of its topologies."""
+    if opened.description is None:
+        return []
     located = FileResult()
-    for problem in opened.description.problems if opened.description else ():
+    for problem in opened.description.problems:
         add_problem(located, problem, opened.source.file, options)
     return located.findings
 

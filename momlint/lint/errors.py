@@ -74,8 +74,14 @@ class ReportedErrors:
     def _is_about_input(self, finding: Finding) -> bool:
         if self._options.rule(finding.code).family != "input" or not finding.meaning.affects_verdict:
             return False
-        # A fault in one broker's file leaves the rest of a deployment known.
         loaded = self._loaded
+        # Outdated tables explain an unknown name in what ``plan`` has written, and only the search finds that out.
+        if loaded.topology is not None and loaded.topology.planned is not None:
+            from momlint.lint.outdated_tables import PlannedText
+
+            if PlannedText(loaded).is_cause_of(finding):
+                return False
+        # A fault in one broker's file leaves the rest of a deployment known.
         if loaded.configuration is None:
             return True
         return finding.file not in loaded.kinds and any(source.file == finding.file for source in loaded.sources)

@@ -27,7 +27,7 @@ def with_outdated_tables(findings: list[Finding], loaded: LoadedTopology, select
     outdated = next((finding for finding in findings if finding.reason == "outdated-tables"), None)
     if outdated is None or selection.hides(outdated):
         return findings
-    options, planned = selection.options, _PlannedText(loaded)
+    options, planned = selection.options, PlannedText(loaded)
     faults, others = [], []
     for finding in findings:
         if finding is outdated:
@@ -69,7 +69,7 @@ def _summary(outdated: Finding, faults: Sequence[Finding], loaded: LoadedTopolog
     )
 
 
-class _PlannedText:
+class PlannedText:
     """The parts of a topology that ``plan`` has written: the recovery tables and the scenarios that it added."""
 
     def __init__(self, loaded: LoadedTopology) -> None:
