@@ -14,6 +14,7 @@ from momlint.analysers.interface import FleetServices
 from momlint.analysers.stopping import size_of
 from momlint.base.errors import UsageError
 from momlint.base.read_cache import ReadCache
+from momlint.base.steps import steps_so_far
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import Baseline
 from momlint.lint.causes.editing import Edits
@@ -31,8 +32,9 @@ if TYPE_CHECKING:
 
 #: The work of all replays, which takes about as long as momlint's start. One unit is the reading of one link.
 _BUDGET: Final = 7_000
-#: The fixed work of reading a topology and of a routed check, and that of following one class of bridged topics.
-_PER_READING, _PER_ROUTED_CHECK, _PER_CLASS = 40, 350, 8
+#: The fixed work of reading a topology and of checking it, and that of following one class of bridged topics.
+_PER_READING, _PER_CHECK, _PER_CLASS = 40, 350, 8
+_STEPS_PER_UNIT: Final = 40
 #: This many edits are read even in a topology that is too large for the budget.
 _MIN_READINGS: Final = 2
 #: A topology up to this size gets `_WHOLE_CHECKS`. A larger one gets one, and its replays use a miniature.
@@ -149,10 +151,13 @@ class Trials:
         is_bridged = topology.protocol == "relay"
         needs_solver = is_bridged and topology.tolerate is not None and not is_replay
         options = replace(self._options, engine="auto" if needs_solver else "graph", is_replay=is_replay)
+        earlier_steps = steps_so_far()
         result = check_variant(opened, options, FleetServices())
         if not is_free:
-            work = _PER_CLASS * result.proof.questions if is_bridged else _PER_ROUTED_CHECK
-            self._work_left -= work + 2 * size_of(topology)
+            work = max(_PER_CHECK, _PER_CLASS * result.proof.questions * is_bridged) + 2 * size_of(topology)
+            work += (steps_so_far() - earlier_steps) // _STEPS_PER_UNIT
+            # A search that has met a loop or a limit has followed more copies than its classes suggest.
+            self._work_left -= work * (2 if result.is_stopped or result.summary.undecided else 1)
         return Checked.of(result, topology)
 
     def in_full(self, edits: Edits) -> Checked | None:
