@@ -144,6 +144,8 @@ class _Search:
             if self._trials.is_exhausted or rivals == _MAX_RIVALS or not can_be_confirmed:
                 return
             if self._passed is not None:
+                if not self._trials.has_spare_work:
+                    return
                 if relaxation.line == self._passed.line or relaxation.rating < _RIVAL_SHARE * self._passed.rating:
                     continue
                 rivals += 1

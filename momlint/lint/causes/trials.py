@@ -103,6 +103,7 @@ class Trials:
         self.is_small = size_of(estate.topology) <= SMALL
         self._work_left = _BUDGET
         self._readings = 0
+        self._dearest_check = 0
         self._most_links = _GROWTH * len(estate.topology.links) + _MORE_LINKS
         #: Whether a whole check costs little more than a replay, so that the budget can pay for further ones.
         self._has_cheap_checks = size_of(estate.topology) <= (_TINY if estate.is_bridged else SMALL)
@@ -119,6 +120,11 @@ class Trials:
     def is_exhausted(self) -> bool:
         """Return whether the budget allows no further replay."""
         return self._work_left <= 0 and self._readings >= _MIN_READINGS
+
+    @property
+    def has_spare_work(self) -> bool:
+        """Return whether the budget pays in full for another replay, and for one without an edit to compare it with."""
+        return self._work_left >= 2 * self._dearest_check
 
     @property
     def may_check(self) -> bool:
@@ -156,6 +162,7 @@ class Trials:
         if not is_free:
             work = max(_PER_CHECK, _PER_CLASS * result.proof.questions * is_bridged) + 2 * size_of(topology)
             work += (steps_so_far() - earlier_steps) // _STEPS_PER_UNIT
+            self._dearest_check = max(self._dearest_check, work)
             # A search that has met a loop or a limit has followed more copies than its classes suggest.
             self._work_left -= work * (2 if result.is_stopped or result.summary.undecided else 1)
         return Checked.of(result, topology)
