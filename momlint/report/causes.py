@@ -8,10 +8,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import counted, joined, listed
-from momlint.findings import Affected, Finding, Related, plainest_first
+from momlint.findings import Affected, Finding, Related, Severity, plainest_first
 
 if TYPE_CHECKING:
+    from momlint.findings import Report
     from momlint.findings.root_causes import RootCause
+    from momlint.findings.summary import Summary
 
 _MAX_NAMES: Final = 4
 
@@ -31,6 +33,14 @@ def by_cause(findings: Iterable[Finding]) -> list[Finding]:
     for cause, position in positions.items():
         shown[position] = _folded(cause, members[position])
     return shown
+
+
+def summary_by_cause(report: Report) -> Summary:
+    """Return the summary of a report, in which the errors and warnings of one root cause count once."""
+    folded = Counter(finding.severity for finding in report.findings)
+    folded.subtract(finding.severity for finding in by_cause(report.findings))
+    errors, warnings = report.summary.errors, report.summary.warnings
+    return replace(report.summary, errors=errors - folded[Severity.ERROR], warnings=warnings - folded[Severity.WARNING])
 
 
 def _folded(cause: RootCause, findings: Sequence[Finding]) -> Finding:

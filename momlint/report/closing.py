@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.base.nouns import common_noun
 from momlint.base.phrasing import counted, joined, listed
-from momlint.findings import Proof, Report, Severity
+from momlint.findings import Proof, Report
 from momlint.findings.verdict import BASE_RUNS, State, Status
 from momlint.report import assumptions, causes, claims, obstacles
 from momlint.report.census import unchecked_lines, unchecked_summary
@@ -45,25 +44,18 @@ _WORDINGS: Final = {
 
 def totals_line(report: Report, *, by_cause: bool = False) -> str:
     """Count the findings by severity. With `by_cause`, those of one root cause count once."""
-    summary, folded = report.summary, Counter[Severity]()
-    if by_cause:
-        folded.update(finding.severity for finding in report.findings)
-        folded.subtract(finding.severity for finding in causes.by_cause(report.findings))
+    summary = causes.summary_by_cause(report) if by_cause else report.summary
     if not summary.files:
         return "No files were checked."
     counts = [
         counted(number, noun)
-        for number, noun in (
-            (summary.errors - folded[Severity.ERROR], "error"),
-            (summary.warnings - folded[Severity.WARNING], "warning"),
-            (summary.notes, "note"),
-        )
+        for number, noun in ((summary.errors, "error"), (summary.warnings, "warning"), (summary.notes, "note"))
         if number
     ]
     if summary.undecided:
         counts.append(f"{summary.undecided:,} undecided")
     files = counted(summary.files, "file")
-    if folded.total():
+    if summary != report.summary:
         files += f" ({len(report.findings):,} findings in all)"
     return f"Found {joined(counts)} in {files}." if counts else f"No findings in {files}."
 

@@ -197,6 +197,23 @@ def test_a_deleted_link_is_one_block_that_names_the_brokers_and_accuses_no_line(
     assert len(blocks(report)) == 1
 
 
+def test_a_link_in_the_wrong_direction_is_not_annotated_as_a_failing_one():
+    topology = """\
+momlint: 1
+routing: {protocol: relay}
+brokers: [office, bus]
+links:
+  - {from: bus, to: office, topics: ["meters/#"]}
+topics:
+  "meters/#": {publishers: [bus], subscribers: [office]}
+  "screen/#": {publishers: [office], subscribers: [bus]}
+"""
+    Path("topology.yaml").write_text(topology, encoding="utf-8")
+    report = momlint.check("topology.yaml")
+    assert only_cause(report).stranded
+    assert len(annotations(report)) == 1
+
+
 def test_a_standby_without_a_link_gets_no_advice_that_would_hide_it():
     topology = """\
 momlint: 1

@@ -16,6 +16,7 @@ from momlint.base.phrasing import listed
 from momlint.base.spelling import WORD
 from momlint.findings import Finding, Related, plainest_first
 from momlint.findings.root_causes import RootCause
+from momlint.lint.causes.reach import Failure
 from momlint.lint.causes.symptoms import FAULTS, Fault
 from momlint.model.topology.written_nodes import value_place
 
@@ -108,13 +109,13 @@ def last_resort(estate: Estate, findings: Sequence[Finding]) -> str:
 
 def _missing_link(estate: Estate, findings: Sequence[Finding], stranded: set[int]) -> RootCause:
     names = tuple(estate.names[broker] for broker in sorted(stranded))
+    # A cut that needs no failure has no critical link: those that cross it lead the other way.
+    is_critical = estate.graph.failure_of(plainest_first(findings)[0]) != Failure()
     crossing: dict[tuple[str, int], Related] = {}
     for link in estate.topology.links:
         if (link.tail in stranded) != (link.head in stranded) and len(crossing) < _MAX_SUSPECTS:
             file, span, _ = estate.loaded.locate(link.place)
-            crossing.setdefault(
-                (file, span.start.line), Related(file, span, "this link crosses the cut", is_critical=True)
-            )
+            crossing.setdefault((file, span.start.line), Related(file, span, "this link crosses the cut", is_critical))
     suspects = list(crossing.values())
     if not suspects:
         file, span, _ = estate.loaded.locate(estate.topology.brokers[min(stranded)].place.key)

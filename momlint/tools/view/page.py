@@ -20,7 +20,7 @@ from momlint.base.rendering import template
 from momlint.findings import Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.variables import excerpt
-from momlint.report.causes import by_cause
+from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.requirements import worst_first
 from momlint.report.wording import verdict_lines
 from momlint.tools.view.arranging import arrange_overview
@@ -160,12 +160,12 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         findings.append(_finding(finding, owner, pictures, indices))
     topologies = [_topology(picture, name) for picture, name in zip(pictures, gathered.deployment_names, strict=True)]
     _add_coverage(topologies, gathered)
-    spots = gathered.places.spots
+    spots, summary = gathered.places.spots, summary_by_cause(gathered.report)
     units = map(gathered.places.unit_of, gathered.topologies)
     return {
         "title": title,
         "version": __version__,
-        "summary": {key: getattr(gathered.report.summary, key) for key in ("errors", "warnings", "notes", "undecided")},
+        "summary": {key: getattr(summary, key) for key in ("errors", "warnings", "notes", "undecided")},
         "verdict": verdict_lines(gathered.report),
         "deployments": _deployments(gathered.report),
         "status": gathered.report.verdict.status.value,
