@@ -33,7 +33,7 @@ def test_nusmv_agrees_with_the_reference(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2000 if ALL else 12))
+@pytest.mark.parametrize("seed", range(2000) if ALL else [*range(12), 353])
 def test_the_laws_hold(seed):
     assert broken_laws(seed).wrong == []
 

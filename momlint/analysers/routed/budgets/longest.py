@@ -394,6 +394,15 @@ class Towards:
                 return row
         return NO_ROW
 
+    def followed_row(self, broker: int, failed: Failed) -> int:
+        """Like `static_row`, but a message for an edge follows the routes for the hub of its cheapest uplink."""
+        if not self._model.follows_hubs(broker, self.dest):
+            return self.static_row(broker, failed)
+        hub, _ = self._attachment(self.dest, "subscribers", failed)
+        if hub is None or self._model.is_edge[broker]:
+            return NO_ROW
+        return self._towards_hub(hub).static_row(broker, failed)
+
     def _static_hop(self, broker: int, failed: Failed, choices: Choices | None = None) -> int | None:
         row = self.static_row(broker, failed, choices)
         return None if row == NO_ROW else self._model.topology.table_rows[row].via

@@ -21,7 +21,7 @@ from momlint.analysers.routed.budgets.paths import FoundPaths, LengthChecker, Le
 from momlint.analysers.routed.budgets.search import RouteSearch, WorstRoute, limits_of
 from momlint.analysers.routed.diagnosis.latencies import LateTopic
 from momlint.analysers.routed.overlay.build import failure_masks
-from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
+from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.base.decimals import decimal_of
 from momlint.base.errors import ReplayError
 
@@ -173,8 +173,7 @@ class BudgetScope:
         choices = towards.choices(route.ends[0], route.failed, has_failure=any(route.failed))
         for broker, arcs in choices.steps.items():
             next_hop = min((arc.head for arc in arcs), default=NO_HOP)
-            row = NO_ROW if self.model.follows_hubs(broker, towards.dest) else towards.static_row(broker, route.failed)
-            yield broker, next_hop, row
+            yield broker, next_hop, towards.followed_row(broker, route.failed)
 
 
 def _own_paths(measure: Measure, *, with_failures: bool) -> list[Aspect]:
