@@ -133,8 +133,8 @@ def test_workers_follow_static_routes_and_recovery_tables(run, monkeypatch, seed
         run("plan", "t.yaml", "--in-place")
     if seed % 2:
         monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
-    runner = Copying(3)
-    assert rendered(sharded(runner, Options())) == rendered(lint_files(["t.yaml"], Options()))
+    runner, options = Copying(3), Options(stops_early=False)  # After an error, no worker would confirm a budget.
+    assert rendered(sharded(runner, options)) == rendered(lint_files(["t.yaml"], options))
     assert runner.units["MeasureParts"] or runner.units["PathParts"] or runner.units["SolveBudgetParts"]
 
 
