@@ -436,8 +436,6 @@ class Proof:
     with_colours: int = 0
     with_promise: int = 0
     promise_kept: int = 0
-    #: Describes the failures that each ``tolerate`` of a routed topology covers.
-    tolerated: frozenset[str] = frozenset()
     #: The number of decided specifications, and of violated ones.
     specifications: int = 0
     false_specifications: int = 0
@@ -530,6 +528,8 @@ class Proof:
     credits: dict[Property, Credit] = field(default_factory=dict)
     #: Names the links and brokers that count as a topology file states them, although no configuration confirms that.
     written_only: tuple[str, ...] = ()
+    #: Describes the failures that each ``tolerate`` of a routed topology covers.
+    tolerated: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
