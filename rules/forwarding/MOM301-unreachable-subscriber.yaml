@@ -15,7 +15,8 @@ remedy: >-
   Declare the missing link, or move the publisher or the subscriber. A link declared with `from` and `to` is one-way.
   If a gateway on the path has `transit: false`, remove that setting.
 mend: >-
-  No automatic fix: a config edit cannot create a physical link or move a client.
+  In a topology file, makes the edit that the help advises, such as a two-way link or a corrected selector. A config
+  edit cannot create a physical link or move a client.
 bad: |
   ==> north.conf <==
   router {

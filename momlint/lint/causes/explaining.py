@@ -48,7 +48,8 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
         lead = plainest_first(findings)[0]
         if relaxation.proviso and FAULTS.get(lead.code) == (Fault.DELAY,):
             advice += f"; otherwise {lead.help}"
-        return RootCause(line, advice, relaxation.edits, instruction, _decision(relaxation), stranded=stranded)
+        decision = _decision(relaxation, findings)
+        return RootCause(line, advice, relaxation.edits, instruction, decision, stranded=stranded)
     suspects = []
     for repair in repairs[: 1 + _MAX_RIVALS]:
         label = f"one repair: {repair.relaxation.instruction}" if repair.after else "this may be the cause too"
@@ -70,8 +71,10 @@ def _labelled(relaxation: Relaxation, label: str) -> Related:
     return Related(relaxation.file, relaxation.span, label)
 
 
-def _decision(relaxation: Relaxation) -> str:
+def _decision(relaxation: Relaxation, findings: Sequence[Finding]) -> str:
     """Return why only the author can make an edit, or nothing if ``fix`` can."""
     if relaxation.changes_requirement:
         return "`fix` never edits a requirement"
+    if any(finding.code == "MOM819" for finding in findings):
+        return "only you know which other topics the link must keep forwarding"
     return f"only you know whether {relaxation.proviso}" if relaxation.proviso else ""
