@@ -59,6 +59,14 @@ def test_a_custom_rule_covers_every_path(text, status, label):
     assert_result(merge([lint_bytes(text.encode(), "estate.yaml", options)], options), status, label)
 
 
+@pytest.mark.parametrize(
+    ("formula", "status"), [("AX loc = dest", "not-proved"), ("AG (loc = dest -> AX loc = dest)", "proved")]
+)
+def test_a_longer_tie_matters_only_to_a_formula_that_limits_the_hops(formula, status):
+    text = "momlint: 1\nbrokers: [a, b, c]\nlinks: [{between: [a, b], cost: 2}, [a, c], [c, b]]\n"
+    assert momlint.check_text(f'{text}specs: [{{ctl: "{formula}"}}]').verdict.status == status
+
+
 def test_a_message_arrives_at_the_failover_target_of_its_subscriber():
     text = FAILOVER.replace("publishers: [bank], subscribers: [vault]", "publishers: [vault], subscribers: [bank]")
     assert momlint.check_text(text + 'specs: [{ctl: "topic = cash -> AF loc = dest"}]').verdict.status == "proved"

@@ -29,7 +29,7 @@ def long_form(rng: random.Random) -> Data:
     """Return a random topology whose links and topics are in the order in which its brokers would list them."""
     topology = with_other_names(rng, random_topology(rng, shared_topics=False, recovery=False, latency_metric=False))
     data = yaml.load(text_of(_with_default_ids(topology)), yaml.BaseLoader)
-    has_attributes = rng.random() < 0.4
+    has_attributes = rng.random() < 0.4 or "sites" in str(data.get("failures"))
     data["brokers"] = {name: (has_attributes and entry) or {} for name, entry in data["brokers"].items()}
     rank = list(data["brokers"]).index
     for link in data["links"]:

@@ -19,7 +19,19 @@ from typing import TYPE_CHECKING
 from momlint.analysers.routed.specs.ctl import by_topic, colour_classes, with_colour
 from momlint.analysers.routed.specs.lasso import Lasso, TracedMessage, trace_of
 from momlint.analysers.routed.uplinks.walks import RouteEnd, RouteGroup, WalkSearch, brokers_of
-from momlint.analysers.temporal.formula import TRUE, Atom, Formula, VariableIn, atoms, fold, operators, subformulas
+from momlint.analysers.temporal.formula import (
+    TRUE,
+    Atom,
+    Formula,
+    Same,
+    TemporalOperation,
+    TruthValue,
+    VariableIn,
+    atoms,
+    fold,
+    operators,
+    subformulas,
+)
 from momlint.base.errors import ReplayError
 
 if TYPE_CHECKING:
@@ -56,7 +68,9 @@ class _Alternatives:
         names_a_place = any(isinstance(atom, VariableIn) and atom.variable == "loc" for atom in atoms(self._formula))
         counts_hops = any(operator.endswith("X") for operator in operators(self._formula))
         is_configured = any(map(model.leaves_shortest_paths, range(len(model.hops))))
-        return names_a_place or is_configured or (counts_hops and model.may_tie("hops"))
+        if names_a_place or is_configured:
+            return True
+        return counts_hops and not _holds_for_any_length(self._formula) and model.may_tie("hops")
 
     def counterexamples(self) -> Iterator[SpecTrace]:
         """Yield a counterexample for each group of routes and colours that has one."""
@@ -111,6 +125,23 @@ class _Alternatives:
             needs_tie=path != brokers_of(choices.source, choices.own_path()),
             uplinks=self._search.describe_uplinks(first, last, path),
         )
+
+
+def _holds_for_any_length(formula: Formula) -> bool:
+    """Return whether a formula sees only the ends of a path, and holds on each path that arrives.
+
+    A formula with *n* next-step operators cannot tell apart two paths with more than *n* brokers between their ends.
+    """
+    if not all(isinstance(atom, Same | TruthValue) for atom in atoms(formula)):
+        return False
+    next_steps = sum(
+        isinstance(part, TemporalOperation) and part.operator.endswith("X") for part in subformulas(formula)
+    )
+    for hops in range(1, next_steps + 3):
+        message = TracedMessage(source=0, dest=hops, topic=-1, start=0, goal=hops)
+        if not Lasso.of(range(hops + 1)).holds(fold(formula, message.known), 0):
+            return False
+    return True
 
 
 def _open(formula: Formula, variable: str, brokers: Sequence[int]) -> list[int]:

@@ -86,7 +86,7 @@ def test_each_route_and_finding_agrees_with_a_brute_force(monkeypatch, searches,
     monkeypatch.setattr(routing, "_KEPT_DISTANCES", rng.choice([10, 10_000]))
     report = momlint.check_text(json.dumps(topology), "t.json", select=["MOM6", "MOM9"])
 
-    (found,) = searches
+    found = searches[0]  # The later ones belong to the trials of causes.
     for index, topic in enumerate(topology["topics"].values()):
         measured = measured_lengths(found, index)
         assert set(measured) == set(product(topic["publishers"], topic["subscribers"]))
