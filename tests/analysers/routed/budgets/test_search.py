@@ -12,9 +12,17 @@ from momlint.analysers.routed.budgets import lengths, routing, search
 from momlint.analysers.routed.smt import witnessed
 from tests.analysers.routed.budgets.estates import irregular_estate
 from tests.reference.routed import RoutedNetwork
+from tests.reference.routed_series import without_root_causes
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
+
+
+@pytest.fixture(autouse=True)
+def without_trials():
+    """These tests count the work of one check, and the search for causes runs further ones."""
+    with without_root_causes():
+        yield
 
 
 @pytest.fixture
@@ -86,7 +94,7 @@ def test_each_route_and_finding_agrees_with_a_brute_force(monkeypatch, searches,
     monkeypatch.setattr(routing, "_KEPT_DISTANCES", rng.choice([10, 10_000]))
     report = momlint.check_text(json.dumps(topology), "t.json", select=["MOM6", "MOM9"])
 
-    found = searches[0]  # The later ones belong to the trials of causes.
+    (found,) = searches
     for index, topic in enumerate(topology["topics"].values()):
         measured = measured_lengths(found, index)
         assert set(measured) == set(product(topic["publishers"], topic["subscribers"]))
