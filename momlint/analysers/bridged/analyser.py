@@ -61,9 +61,13 @@ class BridgedAnalyser:
 
     def analyse(self, loaded: LoadedTopology, request: Request) -> Analysis:
         """Return an analysis of the topology. Its queries run when the findings are requested."""
-        from momlint.analysers.bridged.loops.leaf_nodes import refused_cycles
+        return stopped_analysis(loaded, request, partial(_refused_cycles, loaded)) or _BridgedAnalysis(loaded, request)
 
-        return stopped_analysis(loaded, request, partial(refused_cycles, loaded)) or _BridgedAnalysis(loaded, request)
+
+def _refused_cycles(loaded: LoadedTopology) -> list[Draft]:
+    from momlint.analysers.bridged.loops.leaf_nodes import refused_cycles
+
+    return refused_cycles(loaded)
 
 
 def check_only_requirements(loaded: LoadedTopology, request: Request) -> tuple[CheckedRequirement, ...]:

@@ -44,10 +44,8 @@ _MAX_NOTES = 50
 class BridgedFixer:
     """Searches for and applies the fixes of one input's bridged topologies."""
 
-    def __init__(self, trials: FixTrials, declined: Mapping[tuple[object, ...], str] | None = None) -> None:
+    def __init__(self, trials: FixTrials) -> None:
         self.trials = trials
-        #: See `momlint.tools.fixing.values.ValueFixer.declined`.
-        self._declined = declined or {}
         #: The reason why each finding is not fixed, by finding identity.
         self._why: dict[tuple[object, ...], str] = {}
         #: Whether the user must choose the correction of a missing delivery. A wider filter would hide its cause.
@@ -56,7 +54,7 @@ class BridgedFixer:
         self._last: tuple[Snapshot, int, tuple[CandidateFix, ...], Snapshot] | None = None
 
     def fix(self, state: Snapshot) -> Snapshot:
-        """Apply all acceptable fixes, and add a note for each finding that remains."""
+        """Apply all acceptable fixes."""
         for _ in range(MAX_PASSES):
             self._why.clear()
             before = state
@@ -67,8 +65,15 @@ class BridgedFixer:
                 state = self._fix_topology(state, number)
             if state is before:
                 break
+        return state
+
+    def note_remaining(
+        self, state: Snapshot, values: Mapping[tuple[object, ...], str], advised: Mapping[tuple[object, ...], str]
+    ) -> None:
+        """Add a note for each remaining finding, given why the fixes of `values` and `advised` edits were declined."""
         for finding in state.findings:
-            declined = self._declined.get((*identity(finding), finding.span.start.line))
+            key = *identity(finding), finding.span.start.line
+            declined = values.get(key) or (None if identity(finding) in self._why else advised.get(key))
             if (declined or finding.code in BRIDGED_CODES) and len(self.trials.notes) < _MAX_NOTES:
                 why = "no reliable automatic fix is available"
                 if self.trials.safe:
@@ -77,7 +82,6 @@ class BridgedFixer:
                 self.trials.notes.append(
                     f"{finding.file}:{finding.span.start.line}: {finding.code} was not fixed: {why}"
                 )
-        return state
 
     def _fix_topology(self, start: Snapshot, number: int) -> Snapshot:
         """Fix the topology with index `number`. Repeat, because a fix may reveal another fault."""

@@ -111,12 +111,13 @@ class Fixer:
         return results
 
     def _fix_unit(self, unit: Unit) -> FixResult:
-        """Fix the root causes of one deployment or topology, and then apply the routed, bridged and clean-up fixes."""
+        """Apply the routed and bridged fixes to one unit, then the advised edits and the clean-up fixes."""
         trials = FixTrials(self._checker, unit, safe=self.safe)
         start = self._checker.current(unit, self.contents)
-        declined = dict(self._values.declined)
-        state = fix_routed(trials, fix_root_causes(trials, start, declined))
-        state = BridgedFixer(trials, declined).fix(state)
+        bridged = BridgedFixer(trials)
+        advised: dict[tuple[object, ...], str] = {}
+        state = fix_root_causes(trials, bridged.fix(fix_routed(trials, start)), advised)
+        bridged.note_remaining(state, self._values.declined, advised)
         changes = state.changes
         state = self._verified(trials, start, clean_up(trials, state))
         if state is start:

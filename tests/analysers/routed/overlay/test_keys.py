@@ -72,6 +72,7 @@ WITH_ARITHMETIC_OF_THEIR_OWN = {
     "analysers/routed/certificate/given.py",
     "analysers/routed/certificate/verify.py",
     "analysers/routed/specs/ctl.py",
+    "analysers/routed/specs/lasso.py",
     "analysers/routed/specs/ltl.py",
     "analysers/routed/specs/takeover.py",
     "analysers/routed/checks/report_availability.py",
