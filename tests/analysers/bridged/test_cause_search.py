@@ -54,6 +54,7 @@ def counting_searches(monkeypatch):
 @pytest.mark.slow
 def test_the_number_of_searches_does_not_grow_with_the_leaves(tmp_path, monkeypatch):
     monkeypatch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
+    monkeypatch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
     runs, totals = counting_searches(monkeypatch), []
     for size in (0.02, 0.04):
         write({"topology.yaml": estate_text("shops", size, has_mistake=True)}, tmp_path)
