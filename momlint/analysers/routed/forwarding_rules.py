@@ -96,7 +96,8 @@ def _hubs(search: WalkSearch, edges: Iterable[int], variable: str, role: Role) -
         for hub, arc in search.model.uplinks(edge, role):
             works = search.paths.using(arc)
             with_hub = [(hubs | {hub}, colours & works) for hubs, colours in parts]
-            parts = [part for part in (*with_hub, *((hubs, colours & ~works) for hubs, colours in parts)) if part[1]]
+            without_hub = [(hubs, colours & ~works) for hubs, colours in parts]
+            parts = [(hubs, colours) for hubs, colours in with_hub + without_hub if colours]
         yield from _cases({variable: [edge]}, ((sorted(hubs), colours) for hubs, colours in parts if hubs))
 
 
@@ -104,7 +105,8 @@ def _own_routes(search: WalkSearch, edges: Iterable[int]) -> Iterator[Case]:
     """Yield all next hops for the edges that have routes of their own."""
     for edge in edges:
         targets = {search.network.target(last) for last in search.network.attachments(edge, "subscribers")}
-        for target in sorted(target for target in targets if target.edge is not None):
+        with_own_routes = [target for target in targets if target.edge is not None]
+        for target in sorted(with_own_routes):
             for broker in _forwarders(search):
                 parts = []
                 for colours, choices in search.paths.divided(

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import chain
 
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.deliveries.diverted import ExternalSources, diverted
@@ -100,8 +99,11 @@ def _without_source(outcomes: Outcomes) -> Iterator[UndeliveredMessage]:
     if not relay.topology.sharing and all(need.required for need in relay.wanted):
         return
     listed = outcomes.listed
-    without_source = (need for number, need in enumerate(relay.wanted) if number not in listed.sources)
-    for need in chain((need for need in without_source if not need.required), listed.starved):
+    without_source = []
+    for number, need in enumerate(relay.wanted):
+        if number not in listed.sources and not need.required:
+            without_source.append(need)
+    for need in (*without_source, *listed.starved):
         if _is_published_locally(outcomes, need):
             continue
         if outcomes.stopped_at_loops or listed.is_partial:

@@ -154,9 +154,15 @@ def _with_prefix(rated: Rated, link_filter: _Filter, key: str, prefix: str) -> I
 def _carried_topics(symptoms: Symptoms, link_entry: WrittenNode) -> list[str]:
     """Return the topics that are published at the start of the entry's links, or wanted at their end."""
     topology = symptoms.estate.topology
-    links = [topology.links[number] for number in link_entry.members]
-    tails = {link.tail for link in links} | {link.head for link in links if not link.one_way}
-    heads = {link.head for link in links} | {link.tail for link in links if not link.one_way}
+    tails: set[int] = set()
+    heads: set[int] = set()
+    for number in link_entry.members:
+        link = topology.links[number]
+        tails.add(link.tail)
+        heads.add(link.head)
+        if not link.one_way:
+            tails.add(link.head)
+            heads.add(link.tail)
     carried = []
     for entry in symptoms.estate.topics:
         topics = [topology.topics[number] for number in entry.members]
