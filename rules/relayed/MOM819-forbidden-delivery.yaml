@@ -8,10 +8,15 @@ verdict:
   faults: forbidden deliveries
   refutes: [forbidden-delivery]
   withdrawn_by: [blocked-routes]
+  by_reason:
+    after-failover:  # No checked failure moves the link.
+      refutes: []
+      doubts: [forbidden-delivery]
 why: >-
   `never` keeps a topic inside a site or away from a third party. A wide link filter forwards such messages silently,
   and a remapping can hide them under another name. `never` can also name a client, whose user must then be unable to
-  read the topic under any name that reaches its broker.
+  read the topic under any name that reaches its broker. A leak that arises only when a link moves to its standby
+  address is a warning, unless a failure scenario or `tolerate` covers that failure.
 remedy: >-
   Narrow the filter of the last link on the path, narrow the client's grants, or remove the entry from `never`.
 mend: >-

@@ -9,12 +9,12 @@ from functools import cached_property
 from itertools import combinations, product
 from typing import NamedTuple
 
-from tests.reference.bridged_flow import MAX_GROWTH, Network, connection_of, exact, first_up
+from tests.reference.bridged_flow import MAX_GROWTH, Network, connection_of, ends_of, exact, first_up
 from tests.reference.bridged_topics import OTHER, Filter, Renaming, example_topics, link_filters
 
 ROLES = "publishers", "subscribers"
 #: The kinds of fault that are warnings. All kinds withhold the proof.
-WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut"})
+WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak"})
 
 
 class Fault(NamedTuple):
@@ -28,6 +28,7 @@ class Fault(NamedTuple):
     | core-cut | The same for an unprotected end that still reaches a protected broker that relays |
     | stranded | A broker fails together with all its failover targets |
     | loop, duplicate, leak, budget | A copy circles, arrives twice, reaches a forbidden broker or arrives late |
+    | standby-leak | A copy reaches a forbidden broker if one connection moves, although no checked failure moves it |
     """
 
     kind: str
@@ -178,7 +179,11 @@ class Reference:
             return True
         # An entry without publishers is also a subscription if no entry shares its publishers with it.
         sharing = [publisher for publisher in self.publishers if "arrives_as" not in self.entry_of(publisher)]
-        return not any(subscriber.filter.matches(topic) for publisher in sharing for topic in self.messages[publisher])
+        homes = {
+            publisher.home for publisher in sharing if any(map(subscriber.filter.matches, self.messages[publisher]))
+        }
+        # Publishers at the broker of its only subscriber do not count.
+        return not homes or len(homes.union(self.entry_of(subscriber)["subscribers"])) == 1
 
     def _subscribed(self, publisher, subscriber, topics):
         """Yield what a subscription requires of a publisher."""
@@ -278,9 +283,44 @@ class Reference:
         # A colour that stops exactly what a tolerated failure stops is judged as that failure.
         tolerated = self.tolerated()
         colours = [self._stopped(names) for names in self.failures.get("colours", {}).values()]
-        for failed in dict.fromkeys(colours + tolerated):
-            if failed:
-                yield from Scenario(self, failed, is_tolerated=failed in tolerated).faults()
+        failures = [*dict.fromkeys([frozenset(), *colours, *tolerated])]
+        places = self._places_after_repairs(frozenset().union(*failures))
+        for placed, failed in product(places, failures):
+            if failed or placed:
+                yield from Scenario(self, failed, is_tolerated=failed in tolerated, placed=placed).faults()
+        for placed in self._single_moves(places) if self.prohibitions else ():
+            for fault in Scenario(self, frozenset(), placed=placed).leaks():
+                yield fault._replace(kind="standby-leak")
+
+    def _places_after_repairs(self, failing):
+        """Return each way in which repaired failures may have left links at their standbys. The first leaves none."""
+        links_of = defaultdict(list)
+        for link in self.document["links"]:
+            # A link without `returns` is assumed to return.
+            for end, standbys in link.get("alternatives", {}).items() if link.get("returns") is False else ():
+                addresses = [end]
+                for standby in standbys:
+                    # A connection that is down keeps trying all its addresses, and any of them may answer first.
+                    if failing.isdisjoint((addresses[-1], connection_of(link))):
+                        break
+                    addresses.append(standby)
+                links_of[connection_of(link), end, frozenset(addresses)].append(link["id"])
+        places = [{}]
+        for (_, end, addresses), ids in links_of.items():
+            moves = [{(id_, end): standby for id_ in ids} for standby in sorted(addresses - {end})]
+            places += [placed | move for placed, move in product(places, moves)]
+        return places
+
+    def _single_moves(self, places):
+        """Return each move of one connection to a standby, except to where a repair may leave it."""
+        moves = defaultdict(dict)
+        for link in self.document["links"]:
+            for end, standbys in link.get("alternatives", {}).items():
+                for standby in standbys:
+                    stays = any(placed.get((link["id"], end)) == standby for placed in places)
+                    if not stays and standby not in ends_of(link):
+                        moves[connection_of(link), end, standby][link["id"], end] = standby
+        return moves.values()
 
 
 def _subsets(units, most):
@@ -288,9 +328,9 @@ def _subsets(units, most):
 
 
 class Scenario:
-    """The topology while some brokers and connections are down."""
+    """The topology while some brokers and connections are down. `placed` is as in `Network`."""
 
-    def __init__(self, reference, failed, *, is_tolerated=False):
+    def __init__(self, reference, failed, *, is_tolerated=False, placed=None):
         self.reference, self.failed, self.is_tolerated = reference, failed, is_tolerated
         self.brokers = reference.document["brokers"]
         self._servers = {
@@ -309,7 +349,7 @@ class Scenario:
             self._undeclared = {*self.brokers}
         anything = Filter("*", "kafka", reference.syntax)
         demand = self.subscriptions + [(name, anything) for name in sorted(self._undeclared)]
-        self.network = Network(reference.document, failed, demand if reference.subscribers else None)
+        self.network = Network(reference.document, failed, demand if reference.subscribers else None, placed)
 
     def _targets(self, broker, role):
         targets = self.reference.failures.get("takeover", {}).get(broker, [])
@@ -360,14 +400,17 @@ class Scenario:
             publisher, subscriber = requirement.publisher, requirement.subscriber
             for kind in self._violations(requirement):
                 yield self._fault(kind, subscriber.key, publisher, requirement.topic, subscriber.home)
-        for (publisher, topic, broker), keys in self.reference.prohibitions.items():
-            if any(copy.header.broker == broker for run in self.runs(publisher, topic) for copy in run.copies):
-                yield from (self._fault("leak", key, publisher, topic, broker) for key in keys)
+        yield from self.leaks()
         # Each list of targets must outlast a broker with any client, even with only a `local` subscription.
         for client in self.reference.checked_publishers + self.reference.subscribers:
             for role in ROLES:
                 if self._targets(client.home, role) and not self._servers[client.home, role]:
                     yield self._fault("stranded", None, client, "", client.home)
+
+    def leaks(self):
+        for (publisher, topic, broker), keys in self.reference.prohibitions.items():
+            if any(copy.header.broker == broker for run in self.runs(publisher, topic) for copy in run.copies):
+                yield from (self._fault("leak", key, publisher, topic, broker) for key in keys)
 
     def _loops_and_duplicates(self, publisher, topic):
         runs = self.runs(publisher, topic)

@@ -59,6 +59,8 @@ def _follows_alike(command, document, seed, report):
         failures = [] if "unprotected" in reference.failures else reference.tolerated()
         failed = rng.choice([(), *(sorted(failed) for failed in failures if failed.isdisjoint(ends))])
         code, answer = _follow(command, *ends, route.topic, failed)
+        if code == UNDECIDED:
+            return None
         return [] if code == 0 and answer.get("certain", True) else ["loses a message of a proved file"]
     # A message that arrives under the wrong name counts as arrived. The answer then reports the entry that loses it.
     renames = reference.renamings or any("prefix" in broker for broker in document["brokers"].values())

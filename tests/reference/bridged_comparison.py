@@ -24,6 +24,7 @@ KINDS = {
     ("MOM804", "warning"): {"duplicate"},
     ("MOM807", "error"): {"loop"},
     ("MOM819", "error"): {"leak"},
+    ("MOM819", "warning"): {"standby-leak"},
 }
 #: Warnings that the reference does not define. They point out an unused part of a file, or a loop outside the
 #: declared failures, and may withhold the proof.
@@ -35,6 +36,7 @@ HIDDEN_BY = {
     "core-cut": {"loss", "cut", "stranded"},
     "duplicate": {"loop"},
     "partial-loss": {"loss"},
+    "standby-leak": {"leak"},
 }
 
 

@@ -95,10 +95,12 @@ def first_up(brokers, failed):
 class Network:
     """The links of a topology while the brokers and connections in `failed` are down.
 
-    `subscriptions` holds pairs of a broker and a filter. It is None if the file declares no subscriber.
+    `subscriptions` holds pairs of a broker and a filter. It is None if the file declares no subscriber. `placed` maps
+    the id and an end of a link to the standby at which that end was before the failure.
     """
 
-    def __init__(self, document, failed=frozenset(), subscriptions=None):
+    def __init__(self, document, failed=frozenset(), subscriptions=None, placed=None):
+        self._placed = placed or {}
         self.brokers, self.links = document["brokers"], document["links"]
         self.routing = document["routing"]
         self.syntax = self.routing.get("syntax", "mqtt")
@@ -125,11 +127,13 @@ class Network:
             latency = link.get("latency_ms", 0)
             if isinstance(latency, dict):
                 latency = latency[f"{tail}->{head}"]
-            standbys = link.get("alternatives", {})
-            sender, receiver = (first_up([end, *standbys.get(end, ())], failed) for end in (tail, head))
+            sender, receiver = (first_up(self._addresses(link, end), failed) for end in (tail, head))
             if sender and receiver and sender != receiver:
                 arc = Arc(number, link, sender, receiver, link_filters(link, self.syntax), exact(latency))
                 self.leaving[sender].append(arc)
+
+    def _addresses(self, link, end):
+        return [self._placed.get((link["id"], end), end), end, *link.get("alternatives", {}).get(end, ())]
 
     def relays(self, broker):
         return self.brokers[broker].get("transit", True)

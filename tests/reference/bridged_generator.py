@@ -131,7 +131,17 @@ def _connection(document, rng):
 def _alternatives(document, rng):
     for link, _, hub in _uplinks(document):
         if rng.random() < 0.8:
-            link["alternatives"] = {hub: [_other_hub(document, rng, hub)]}
+            others = [name for name in _hubs(document) if name != hub]
+            link["alternatives"] = {hub: rng.sample(others, rng.choice([1, 1, len(others)]))}
+
+
+def _returns(document, rng):
+    """State whether the links with standbys return. Mostly they do not."""
+    if not any("alternatives" in link for link in document["links"]):
+        _alternatives(document, rng)
+    for link in document["links"]:
+        if "alternatives" in link and rng.random() < 0.8:
+            link["returns"] = rng.random() < 0.15
 
 
 def _second_uplink(document, rng, link, hub):
@@ -257,6 +267,7 @@ NETWORK_EDITS = [
     (_choice_key("fallback", True), 0.08),
     (_choice_key("alternative", "first", "first", "second"), 0.08),
     (_alternatives, 0.35),
+    (_returns, 0.18),
     (_connection, 0.25),
     (_link_syntax, 0.15),
     (_filter_with(), 0.35),

@@ -34,6 +34,11 @@ FAULTY_SECTIONS = {
     "loop": {"links": [UPLINK, ONWARD, {"id": "back", "from": "cloud", "to": "plant"}]},
     "duplicate": {"links": [{"id": name, "from": "plant", "to": "cloud"} for name in ("dsl", "lte")]},
     "leak": {"topics": {"line/#": ENTRY | {"never": ["hub"]}}},
+    "standby-leak": {
+        "brokers": TREE["brokers"] | {"lab": {}},
+        "links": [UPLINK | {"alternatives": {"hub": ["lab"]}}, ONWARD],
+        "topics": {"line/#": ENTRY | {"never": ["lab"]}},
+    },
     "budget": {"topics": {"line/#": ENTRY | {"max_hops": 1}}},
     "cut": {"failures": {"tolerate": {"links": 1}}},
     "core-cut": {"failures": {"tolerate": {"links": 1}, "unprotected": ["plant"]}},

@@ -413,12 +413,14 @@ class _BridgedAnalysis:
 
         reported, index = self._delivery_drafts, self.loaded.index
         failures = Failures(outcomes, self.verdict, reported, looping, duplicating, topology=index, ledger=self.ledger)
-        if self.topology.has_address_choices:
-            self.ask(phrase("address-choice-check"), failures.picks)
+        for subject, check in failures.first_checks():
+            self.ask(subject, check)
         for subject, check in failures.checks(self.request.spread, self.request.fails_run):
             self.ask(subject, check, lambda: failures.open_keys)
-        if not self.request.is_replay:
-            self.ask(phrase("standby-check"), failures.single_moves)
+        for subject, check in failures.last_checks(with_single_moves=not self.request.is_replay):
+            self.ask(subject, check)
+        if self.topology.assumes_returns:
+            self.assumed.add("links-return")
         self.undecided[:] = dict.fromkeys(self.undecided)
         self.scenarios, self._scenario_description = failures.scenarios, failures.description
         return failures.drafts

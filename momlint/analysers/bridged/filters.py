@@ -99,11 +99,16 @@ def _is_catch_all(entry: ArcFilter) -> bool:
 
 
 def _is_used_backwards(relay: Relay, usage: FilterUsage, number: int, position: int) -> bool:
-    """Return whether the other direction of an arc's own link uses one of its filters."""
-    arc = relay.arcs[number]
+    """Return whether the other direction of an arc's own link uses one of its filters, or would without its limit."""
     # The two directions of a link have consecutive numbers.
-    others = (other for other in (number - 1, number + 1) if 0 <= other < len(relay.arcs))
-    return any(relay.arcs[other].link == arc.link and position not in usage.unused(other) for other in others)
+    for other in (number - 1, number + 1):
+        if not 0 <= other < len(relay.arcs) or relay.arcs[other].link != relay.arcs[number].link:
+            continue
+        back = relay.arcs[other]
+        if position not in usage.unused(other):
+            return True
+        return back.max_hops is not None and usage.matches_any(back.tail, back.entries[position].pattern)
+    return False
 
 
 def _used_in_reverse(relay: Relay, usage: FilterUsage, number: int) -> Iterator[Place]:

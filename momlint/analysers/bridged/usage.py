@@ -6,7 +6,7 @@ A filter is *shadowed* if earlier filters of the same link match all its topics.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import cached_property
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, beginning, whole
@@ -14,6 +14,7 @@ from momlint.analysers.bridged.model.form import Arc, ArcFilter, Need
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
+from momlint.analysers.bridged.search.states import Spot
 from momlint.base.word_index import WordIndex
 
 
@@ -41,19 +42,44 @@ class FilterUsage:
     def _arrivals(self) -> dict[int, list[tuple[TopicClass, Rewritten]]]:
         arrivals = defaultdict(list)
         for topic_class in self._classes:
-            for broker, topic in topic_class.steps:
+            for broker, topic in self._spots_of(topic_class):
                 arrivals[broker].append((topic_class, topic))
         return arrivals
+
+    def _spots_of(self, topic_class: TopicClass) -> Collection[Spot]:
+        """Return the spots of a class, without those that lie only beyond a broker that has no transit."""
+        relay, steps = self._relay, topic_class.steps
+        if all(relay.guards[broker].passes_on or broker == topic_class.origin for broker, _ in steps):
+            return steps
+        senders = [spot for spot in steps if self._is_published_at(topic_class, spot)]
+        reached = dict.fromkeys(senders)
+        for sender in senders:
+            for step in steps[sender]:
+                spot = relay.arcs[step.arc].head, step.topic
+                if spot in steps and spot not in reached:
+                    reached[spot] = None
+                    if relay.guards[spot[0]].passes_on:
+                        senders.append(spot)
+        return reached
+
+    def _is_published_at(self, topic_class: TopicClass, spot: Spot) -> bool:
+        broker, topic = spot
+        if topic != Rewritten() or topic_class.origin >= 0:
+            return spot == (topic_class.origin, Rewritten())
+        share, needs = self._outcomes.classes.share, self._relay.published_at.get(broker, ())
+        return any(share(topic_class, topic, need.pattern) is not False for need in needs)
 
     @cached_property
     def _used(self) -> set[tuple[int, int]]:
         """Return the (arc, position) of each filter that matches a class, even if there is no demand for it."""
-        steps = (
-            outgoing
-            for topic_class in self._classes
-            for outgoing in (*topic_class.steps.values(), *topic_class.unasked.values())
-        )
-        return {step[:2] for outgoing in steps for step in outgoing}
+        used: set[tuple[int, int]] = set()
+        for broker, arrivals in self._arrivals.items():
+            for topic_class, topic in arrivals:
+                used.update(step[:2] for step in topic_class.steps[broker, topic])
+        for topic_class in self._classes:
+            for outgoing in topic_class.unasked.values():
+                used.update(step[:2] for step in outgoing)
+        return used
 
     def unused(self, arc: int) -> list[int]:
         """Return the filters of an arc that forward nothing. Deny entries may be among them."""

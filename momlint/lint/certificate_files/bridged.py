@@ -18,7 +18,7 @@ from momlint.analysers.bridged.certificate.paths import PathChecker, check_deliv
 from momlint.analysers.bridged.certificate.proving import prove
 from momlint.analysers.bridged.certificate.stores import check_stores, proved_stores
 from momlint.analysers.bridged.model.form import Relay, relay_of
-from momlint.analysers.bridged.model.picks import with_every_end
+from momlint.analysers.bridged.model.picks import before_failures, with_every_end
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.digests import digest, seen_from
 from momlint.model.topology.load import LoadedTopology
@@ -76,11 +76,11 @@ def write_record(
         "deployment": opened.deployment is not None,
         "sources": [[seen_from(root, file), _digest(file)] for file in files],
     }
-    checked = _forwarding(relay_of(loaded.topology))
+    checked = _forwarding(relay_of(before_failures(loaded.topology)))
     # Read the files as `verify` will, without the options of this run.
     for document, (_, topology) in enumerate(_topologies(record, folder)):
         if topology is not None and (opened.deployment or document == loaded.index):
-            relay = relay_of(topology)
+            relay = relay_of(before_failures(topology))
             if _forwarding(relay) == checked and _part(topology) == _part(loaded.topology):
                 record.update(document=document, **prove(with_every_end(relay)))
                 record.update(_proved_requirements(relay, find_paths(relay)))
@@ -116,7 +116,7 @@ def check_record(record: Mapping[str, Any], folder: str, find_paths: FindPaths |
     """Check a record of a certificate in `folder`, and return what it proves. May raise `Unproved`."""
     for document, (opened, topology) in enumerate(_topologies(record, folder)):
         if document == record.get("document") and topology is not None:
-            relay = relay_of(topology)
+            relay = relay_of(before_failures(topology))
             _check_ranks(with_every_end(relay), record)
             routes = _check_paths(relay, record, find_paths)
             check_stores(relay, record)

@@ -51,6 +51,8 @@ class LinkSettings:
         designed = [link for links in self._design.designed.values() for link in links]
         if any(link.alternatives for link in designed):
             yield self._standbys
+        if any(link.returns is not None for link in designed):
+            yield _returns
         if any(self.hop_limit(link) is not None for link in designed):
             yield self._hops
         if self._design.with_cost and self._sides.joined.routed:
@@ -149,6 +151,12 @@ class LinkSettings:
             return ""
         found_names, wanted_names = [*map(name, found)], [*map(name, wanted or lacking)]
         return phrase("design-other-standbys", found=listed(found_names), wanted=listed(wanted_names))
+
+
+def _returns(designed: Link, deployed: Link, position: int) -> Mismatch | None:
+    if designed.returns is None or deployed.returns is None:
+        return None
+    return _other_value("returns", designed.returns, deployed.returns, deployed.place.below("returns"))
 
 
 def _optional(key: str, designed: Link, deployed: Link, position: int) -> Mismatch | None:

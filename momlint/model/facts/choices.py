@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from momlint.findings import Span
+from momlint.findings import Place, Span
 
 
 class ChoiceCause(NamedTuple):
@@ -19,6 +19,12 @@ class ChoiceCause(NamedTuple):
     location: tuple[str, Span] | None = None
     #: Whether the setting is an address. All the links that come from it then share one finding.
     is_address: bool = False
+    #: The key of a link that creates the choice, in place of a `location`.
+    place: Place | None = None
+
+    def place_in(self, entry: Place) -> Place:
+        """Return the place of the cause. `entry` is the entry of the topology that a setting belongs to."""
+        return self.place or entry.at_setting(self.location)
 
 
 class Choice(NamedTuple):
@@ -52,6 +58,8 @@ class AddressChoice(NamedTuple):
     at_head: bool
     brokers: tuple[str, ...]
     cause: ChoiceCause
+    #: Whether the link starts at the first broker, and is at another only because a failure has left it there.
+    follows_failure: bool = False
 
 
 class SharedAddress(NamedTuple):

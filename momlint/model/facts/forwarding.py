@@ -22,15 +22,17 @@ class Forwarding(NamedTuple):
     uplinks: Uplinks = "best"
     #: Whether each connection joins a leaf node to its hub. The brokers refuse a cycle of those.
     has_leaf_nodes: bool = False
+    #: Whether a link goes back from a standby address once its first address works again, by default.
+    returns: bool | None = None
 
 
 FEDERATION_HOPS: Final = 1
 #: Add a product only if real brokers confirm its row. Qpid's use of uplinks follows its source.
 FORWARDING: Final[Mapping[str, Forwarding]] = {
-    "mosquitto": Forwarding("relay", "mqtt", {"split_horizon": "connection"}),
-    "nats": Forwarding("relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True),
+    "mosquitto": Forwarding("relay", "mqtt", {"split_horizon": "connection"}, returns=True),
+    "nats": Forwarding("relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True, returns=False),
     "qpid": Forwarding("shortest-path", "amqp", {}, uplinks="one"),
-    "rabbitmq": Forwarding("relay", "amqp", {"visited": "broker"}, default_hops=FEDERATION_HOPS),
+    "rabbitmq": Forwarding("relay", "amqp", {"visited": "broker"}, default_hops=FEDERATION_HOPS, returns=False),
     "zenoh": Forwarding("shortest-path", "mqtt", {}, uplinks="one"),
 }
 

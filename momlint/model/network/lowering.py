@@ -267,8 +267,19 @@ class _Documents:
             "alternatives": _alternatives(link) if link.alternatives or link.local_alternatives else None,
             "choice": _choice(self._choices[id_], id_) if id_ in self._choices else None,
         }
+        if fields["alternatives"] and (returns := self._goes_back(link)) is not None:
+            fields["returns"] = PositionedValue(returns, route.remote.returns_at or route.at)
         fields["topics"] = None if route.unfiltered else [*map(_filter, route.filters)]
         return PositionedValue(_present(fields), route.at)
+
+    def _goes_back(self, link: Link) -> bool | None:
+        """Return whether a link leaves its standbys again, or None if that is unknown."""
+        route = link.route
+        end = route.remote if link.alternatives else route.local
+        targets = (self._peers.target(link.owner, address) for address in end.addresses)
+        if end.returns is False and any(target and target.settings.may_share_state for target in targets):
+            return None  # The standby may have become the active broker of one store, and its clients stay there too.
+        return end.returns
 
 
 class _RoutedDocuments(_Documents):

@@ -155,6 +155,9 @@ class End(NamedTuple):
     user: str | None = None
     #: The choices among this end and its standby nodes. With None, each address that replicas share gives one.
     any_of: tuple[AnyOf, ...] | None = None
+    #: Whether the route leaves a standby once its first address works again, if that is known, and the setting for it.
+    returns: bool | None = None
+    returns_at: At | None = None
 
 
 HERE: Final = End()

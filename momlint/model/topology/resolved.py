@@ -137,6 +137,7 @@ class Link:
     selector: LinkSelector | None = None
     #: Whether the file states a latency for each direction, which may be 0.
     has_latency: bool = field(default=False, compare=False)
+    returns: bool | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -537,6 +538,8 @@ class Topology:
     routes_by_latency: bool = False
     product: str | None = None
     uplinks: Uplinks = "best"
+    #: Whether a checked failure can move a link that is not known to return.
+    assumes_returns: bool = False
 
     @property
     def place(self) -> Place:

@@ -255,7 +255,7 @@ def _binding_forks(of_arc: Mapping[int, Fork], arcs: Iterable[int]) -> list[Fork
 
 def located(cause: ChoiceCause, place: Place) -> Diversion:
     """Return the diversion for a setting. `place` is the entry of the topology that the setting belongs to."""
-    return Diversion(place.at_setting(cause.location), cause.reason, cause.advice, cause.is_address)
+    return Diversion(cause.place_in(place), cause.reason, cause.advice, cause.is_address)
 
 
 def _diversion(relay: Relay, number: int, entry: int, *, is_rival: bool) -> Diversion:

@@ -199,7 +199,11 @@ class FailureModel:
         for way, is_picked in self._ways(link, end):
             for broker, is_first in self._first_up(preferred(self.relay, link, end, way)):
                 reasons[broker].append(self.conditions.every((is_picked, is_first)))
-        return {broker: self.conditions.some(conditions) for broker, conditions in reasons.items()}
+        # The end is at one broker at most. Stating that lets `excludes` see it, so that a leaf stays a leaf.
+        ends: dict[int, Condition] = {}
+        for broker, conditions in reasons.items():
+            ends[broker] = self.conditions.every((self.conditions.some(conditions), *map(negated, ends.values())))
+        return ends
 
     def _ways(self, link: Link, end: int) -> Iterator[tuple[Way, Condition]]:
         """Yield each combination of picks for one end of a link, with the condition that the system makes it."""

@@ -141,5 +141,6 @@ class Surroundings:
             for arc in self._arcs_of[part]:
                 ends = labels.get(arc.tail, arc.tail), labels.get(arc.head, arc.head)
                 connection = labels.get(arc.connection) or self._model.exposure(arc.connection)
-                rows.append((ends, connection, topology.links[arc.link].alternatives))
+                link = topology.links[arc.link]
+                rows.append((ends, connection, link.alternatives, *(choice.brokers for choice in link.address_choices)))
         return tuple(rows)

@@ -14,6 +14,7 @@ from contextlib import suppress
 from functools import partial
 from itertools import islice
 
+from momlint.analysers.bridged.failure_search.listing import listed_failures
 from momlint.analysers.bridged.failure_search.queries import (
     Faults,
     SuspectCriteria,
@@ -88,6 +89,9 @@ class Suspects:
 
     def __iter__(self) -> Iterator[Scenario]:
         """Yield the suspects. If the solver gives up, all the remaining failures follow."""
+        if (listed := listed_failures(self._outcomes, self._question)) is not None:
+            yield from listed
+            return
         try:
             self._query = None if are_few(self._outcomes) else self._open()
             if self._query is not None:

@@ -9,22 +9,25 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from itertools import compress, islice
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.ways import TrafficEnds
 from momlint.analysers.bridged.loops import diagnosis
 from momlint.analysers.bridged.loops.advice import ForwardingFault
+from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc, Relay
-from momlint.analysers.bridged.model.picks import choice_at, picked_addresses, picks_of
+from momlint.analysers.bridged.model.picks import Way, picked_addresses, picked_ends, picks_of
 from momlint.analysers.bridged.model.ports import broker_channels, cyclic_channels, topic_channels
-from momlint.analysers.bridged.model.scenarios import Scenario, named, rewired
+from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, FailureUnit, Scenario, named, rewired, tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.bridged.propagation.reduction import Reduction
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Repair
 from momlint.findings.verdict import Trusted
+from momlint.model.topology.resolved import Link
 
 #: The search of single moves ends once the topologies that it has searched have this many filters in total.
 _MAX_FILTERS = 100_000
@@ -95,6 +98,8 @@ class Failovers:
         self._looping = frozenset(looping)
         self._duplicating = frozenset(duplicating)
         self._topology = topology
+        #: The results of `_has_suspects`, by the positions of the arcs between the brokers that are no leaves.
+        self._suspect_cores: dict[tuple[tuple[int, int, int], ...], bool] = {}
 
     def faults(self, scenario: Scenario) -> list[Draft]:
         """Return the MOM801, MOM804 and MOM807 findings of a scenario. Raises `TooLarge` or `ReplayError`."""
@@ -105,6 +110,43 @@ class Failovers:
 
     def picked_faults(self) -> Iterator[Draft]:
         """Yield the MOM801, MOM804 and MOM807 findings under other picks. Raises `TooLarge` or `ReplayError`."""
+        is_small = self._outcomes.reduction is None and len(self._pruner.leaves) <= _FEW_LEAVES
+        for way in self._ways:
+            scenario = Scenario(self._relay, (), way=way)
+            if is_small or self._has_suspects(scenario):
+                yield from self._faults_under_picks(scenario)
+
+    def picked_faults_after_failures(self, colours: Sequence[Scenario]) -> Iterator[Draft]:
+        """Like `picked_faults`, in the colours and the tolerated failures that move more than a pick can."""
+        relay = self._relay
+        moving = {end for link in relay.topology.links for end in _ends_with_standbys(relay, link)}
+        moving |= relay.membership.moving
+        # Clients that move, and a parallel link that takes over, only show a fault that the links already allow.
+        has_parallels = any(guard.once for guard in relay.guards)
+        taken_over = set(relay.topology.with_hosted(relay.topology.takeover))
+        suspect_ways = []
+        if has_parallels or taken_over:
+            suspect_ways = [way for way in self._ways if self._has_suspects(Scenario(relay, (), way=way))]
+
+        def is_spared(unit: FailureUnit) -> bool:
+            if suspect_ways and (has_parallels or not taken_over.isdisjoint(unit.brokers)):
+                return False
+            return moving.isdisjoint(unit.brokers) and not (moving and unit.members)
+
+        failures = [colour for colour in colours if not all(map(is_spared, colour.failed))]
+        others = tolerated(relay, is_spared)
+        failures += islice(others, MAX_FAILURES)
+        for failure in failures:
+            for way in suspect_ways if moving.isdisjoint(failure.down) else self._ways:
+                scenario = replace(failure, way=way)
+                if self._has_suspects(scenario):
+                    yield from (named(draft, scenario) for draft in self._faults_under_picks(scenario))
+        if next(others, None) is not None:
+            raise TooLarge
+
+    @cached_property
+    def _ways(self) -> list[Way]:
+        """Return the picks under which faults are searched. Raises `TooLarge`."""
         outcomes = self._outcomes
         brokers = range(len(self._relay.names))
         # A leaf takes part in a fault only as its publisher or as a further receiver, so two leaves stand for all.
@@ -114,19 +156,25 @@ class Failovers:
         ]
         is_sampled = len(self._pruner.leaves) > _FEW_LEAVES
         traffic = TrafficEnds(outcomes.origins, brokers, (lambda: (sample, sample)) if is_sampled else None)
+        if self._relay.topology.takeover:
+            traffic = traffic._replace(sources=brokers)
         ways = outcomes.ways.covering([traffic])
-        if not outcomes.ways.are_all(ways):
+        if is_sampled or not outcomes.ways.are_all(ways):
             outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK)
-        for way in ways:
-            scenario = Scenario(self._relay, (), way=way)
-            if outcomes.reduction is None or self._has_suspects(scenario):
-                after = self._search(scenario.relay)
-                yield from self._new_faults(after, _PickAdvice(after.relay, self._topology))
+        return ways
+
+    def _faults_under_picks(self, scenario: Scenario) -> list[Draft]:
+        after = self._search(scenario.relay)
+        return self._new_faults(after, _PickAdvice(after.relay, self._topology))
 
     def _has_suspects(self, scenario: Scenario) -> bool:
         """Return whether the topology of a scenario may have a fault. Its leaves cannot cause one."""
-        core, _ = self._pruner.keeping(scenario, ())
-        return bool(Reduction(core, self._outcomes.cross_check, self._outcomes.applied).suspect_regions())
+        core, numbers = self._pruner.keeping(scenario, ())
+        key = tuple((number, arc.tail, arc.head) for number, arc in zip(numbers, core.arcs, strict=True))
+        if key not in self._suspect_cores:
+            reduction = Reduction(core, self._outcomes.cross_check, self._outcomes.applied)
+            self._suspect_cores[key] = bool(reduction.suspect_regions())
+        return self._suspect_cores[key]
 
     def _new_faults(self, after: Outcomes, advice: _Advice | _PickAdvice) -> list[Draft]:
         loops, looping = diagnosis.loops(after, advice, self._looping)
@@ -179,17 +227,26 @@ class Failovers:
             after = self._search(rewired(relay, move))
             loops, looping = diagnosis.loops(after, _Advice(relay, move, self._topology), self._looping)
             self._looping |= looping
-            link, standby = _describe_move(relay, *next(iter(move.items())))
-            drafts += [
-                replace(
-                    draft,
-                    message=phrase("after-failover", link=link, standby=standby, message=draft.message),
-                    data={**draft.data, "connection": link, "standby": standby},
-                    warned=True,
-                )
-                for draft in loops
-            ]
+            drafts += (after_move(draft, relay, move) for draft in loops)
         return drafts
+
+
+def after_move(draft: Draft, relay: Relay, move: Mapping[int, Arc]) -> Draft:
+    """Return a finding as a warning that names the move of one connection which causes it."""
+    link, standby = _describe_move(relay, *next(iter(move.items())))
+    return replace(
+        draft,
+        message=phrase("after-failover", link=link, standby=standby, message=draft.message),
+        data={**draft.data, "connection": link, "standby": standby},
+        warned=True,
+    )
+
+
+def _ends_with_standbys(relay: Relay, link: Link) -> Iterator[int]:
+    """Yield the brokers of a link whose failure can take it to a standby that it does not pick by itself."""
+    for end, standbys in link.alternatives:
+        if not set(picked_ends(relay, link, end)).issuperset(standbys):
+            yield from (end, *standbys[:-1])
 
 
 def moves_of(relay: Relay) -> list[dict[int, Arc]]:
@@ -198,10 +255,10 @@ def moves_of(relay: Relay) -> list[dict[int, Arc]]:
     for number, arc in enumerate(relay.arcs):
         link = relay.topology.links[arc.link]
         for end, standbys in link.alternatives:
-            choice = choice_at(relay, link, end, at_head=end == link.head) if link.address_choices else None
+            # The checks of the picks cover the brokers that the link may pick in the first place.
+            covered = (arc.tail, arc.head, *picked_ends(relay, link, end))
             for standby in standbys:
-                # `Failovers.picked_faults` covers the brokers that the link may pick in the first place.
-                if standby not in (arc.tail, arc.head) and not (choice and relay.names[standby] in choice.brokers):
+                if standby not in covered:
                     tail, head = (standby, arc.head) if end == arc.tail else (arc.tail, standby)
                     moves[arc.connection, end, standby][number] = relay.moved(arc, tail, head)
     return [*moves.values()]

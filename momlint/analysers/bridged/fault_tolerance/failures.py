@@ -23,6 +23,7 @@ from momlint.analysers.bridged.failure_search.suspects import LOSS_CODES, Suspec
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import FaultPreview, ScenarioPreview, counting_apart
 from momlint.analysers.bridged.fault_tolerance.single_failures import NormalDeliveries, Shortcuts
+from momlint.analysers.bridged.fault_tolerance.standby_leaks import standby_leaks
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.finding_limits import is_at_limit
@@ -401,14 +402,30 @@ class Failures:
         suspects.settle(is_settled)
         return drafts
 
-    def picks(self) -> bool:
-        """Check the other picks of address choices for loops and duplicates. Raises `TooLarge` or `ReplayError`."""
-        self.drafts += self._failovers.picked_faults()
-        return True
+    def first_checks(self) -> Iterator[tuple[str, Callable[[], bool]]]:
+        """Like `checks`, for the loops and duplicates that need no failure but only another pick of an address."""
+        if self._relay.topology.has_address_choices and not self._has_staying_links:
+            yield phrase("address-choice-check"), partial(self._add, self._failovers.picked_faults)
 
-    def single_moves(self) -> bool:
-        """Check the move of each single link to a standby address. Raises `TooLarge` or `ReplayError`."""
-        self.drafts += self._failovers.single_moves()
+    def last_checks(self, *, with_single_moves: bool) -> Iterator[tuple[str, Callable[[], bool]]]:
+        """Like `checks`, for the other faults under picks, and those that the move of one connection causes."""
+        failovers, subject = self._failovers, phrase("address-choice-check")
+        # If a failure shows a fault at once, its finding says more than that of the state after its repair.
+        if self._has_staying_links:
+            yield subject, partial(self._add, failovers.picked_faults)
+        if self._relay.topology.has_address_choices:
+            yield subject, partial(self._add, partial(failovers.picked_faults_after_failures, self.colours))
+        if with_single_moves:
+            yield phrase("standby-check"), partial(self._add, failovers.single_moves)
+            leaks = partial(standby_leaks, self._outcomes, self._survival.requirements, self._survival.ledger)
+            yield phrase("standby-check"), partial(self._add, leaks)
+
+    @property
+    def _has_staying_links(self) -> bool:
+        return any(choice.follows_failure for choice in self._outcomes.ways.choices.values())
+
+    def _add(self, find: Callable[[], Iterable[Draft]]) -> bool:
+        self.drafts += find()
         return True
 
 

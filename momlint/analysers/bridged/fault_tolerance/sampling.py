@@ -20,6 +20,11 @@ from momlint.analysers.bridged.model.requirements import Requirement, forbidden_
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.pruning import Pruner, without_dead_ends
 
+#: A scenario that affects more publishers or subscribers of a requirement than this is checked for a sample of them.
+MANY_AFFECTED = 16
+#: This many requirements may share a batch, however small the core is.
+SMALLEST_BATCH = 16
+
 
 class Sampler:
     """Samples the requirements of one topology."""
@@ -82,6 +87,7 @@ class Sampler:
         """Return samples of the requirements with some keys, and the topology that they need.
 
         Those that name untouched leaves form their own batch, so that the others do not visit the hubs of these leaves.
+        A batch is also no larger than the core, or else each topic of a fleet would be followed to all its leaves.
         """
         untouched = self._pruner.leaves - scenario.touched
         batches: dict[bool, list[Requirement]] = {}
@@ -90,7 +96,11 @@ class Sampler:
             named = _brokers(requirement)
             names_untouched = not untouched.isdisjoint(named) or _share_any(untouched, requirement.never)
             batches.setdefault(names_untouched, []).append(requirement)
-        return ((self.keeping(scenario, requirements), requirements) for requirements in batches.values())
+        size = max(SMALLEST_BATCH, len(self._pruner.inner_arcs))
+        for requirements in batches.values():
+            for start in range(0, len(requirements), size):
+                batch = requirements[start : start + size]
+                yield self.keeping(scenario, batch), batch
 
     def keeping(self, scenario: Scenario, requirements: Sequence[Requirement]) -> Relay:
         """Return the part of a scenario's topology that some requirements need."""
@@ -111,8 +121,11 @@ class Sampler:
         near_receivers = receivers if affected is None else receivers & affected
         is_sender_near, is_receiver_near = self._near_ends(number, affected)
         # A route changes only if one of its ends is affected. Its other end stands for all its twins.
-        publishers = frozenset(self._samples(number, scenario, publishing=True)) if is_receiver_near else near_senders
-        subscribers = frozenset(self._samples(number, scenario, publishing=False)) if is_sender_near else near_receivers
+        publishers, subscribers = near_senders, near_receivers
+        if is_receiver_near or len(near_senders) > MANY_AFFECTED:
+            publishers = frozenset(self._samples(number, scenario, publishing=True))
+        if is_sender_near or len(near_receivers) > MANY_AFFECTED:
+            subscribers = frozenset(self._samples(number, scenario, publishing=False))
         return requirement._replace(
             publishers=tuple(sorted(publishers)),
             subscribers=tuple(end for end in requirement.subscribers if end.broker in subscribers or not end.is_broker),

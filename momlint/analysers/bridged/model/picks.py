@@ -31,6 +31,8 @@ class Pick(NamedTuple):
 def preferred(relay: Relay, link: Link, end: int, way: Way) -> list[int]:
     """Return the brokers that one end of a link tries, in order. A pick comes first among those of its choice."""
     order = [end, *dict(link.alternatives).get(end, ())]
+    if len(order) == 1:
+        return order
     for choice in link.address_choices:
         if choice.at_head == (end == link.head) and choice.name in way:
             brokers = [relay.numbers.get(name) for name in choice.brokers]
@@ -55,6 +57,15 @@ def picked_topology(relay: Relay, way: Way) -> Topology:
     return replace(relay.topology, links=links)
 
 
+def before_failures(topology: Topology) -> Topology:
+    """Return the topology in which no failure has left a link at a standby yet."""
+    links = []
+    for link in topology.links:
+        choices = tuple(choice for choice in link.address_choices if not choice.follows_failure)
+        links.append(link if choices == link.address_choices else replace(link, address_choices=choices))
+    return replace(topology, links=links)
+
+
 def with_every_end(relay: Relay, *, with_standbys: bool = False) -> Relay:
     """Return the topology with a further arc for each other broker that a link may pick, or fail over to.
 
@@ -72,21 +83,25 @@ def _other_arcs(relay: Relay, with_standbys: bool) -> Iterator[Arc]:
     for arc in relay.arcs:
         link = relay.topology.links[arc.link]
         if link.alternatives and (with_standbys or link.address_choices):
-            ends = (_possible_ends(relay, link, end, with_standbys) for end in (arc.tail, arc.head))
+            if with_standbys:
+                ends = [preferred(relay, link, end, {}) for end in (arc.tail, arc.head)]
+            else:
+                ends = [picked_ends(relay, link, end) for end in (arc.tail, arc.head)]
             for tail, head in product(*ends):
                 if tail != head and (tail, head) != (arc.tail, arc.head):
                     yield relay.moved(arc, tail, head)
 
 
-def _possible_ends(relay: Relay, link: Link, end: int, with_standbys: bool) -> list[int]:
-    order = preferred(relay, link, end, {})
-    if with_standbys:
-        return order
-    choice = choice_at(relay, link, end, at_head=end == link.head)
-    return [end] if choice is None else [broker for broker in order if relay.names[broker] in choice.brokers]
+def picked_ends(relay: Relay, link: Link, end: int) -> list[int]:
+    """Return the brokers at which one end of a link may be while all brokers are up."""
+    names = {relay.names[end]}
+    for choice in link.address_choices:
+        if choice.at_head == (end == link.head) and relay.names[end] in choice.brokers:
+            names.update(choice.brokers)
+    return [broker for broker in preferred(relay, link, end, {}) if relay.names[broker] in names]
 
 
-def choice_at(relay: Relay, link: Link, broker: int, *, at_head: bool) -> AddressChoice | None:
+def _choice_at(relay: Relay, link: Link, broker: int, *, at_head: bool) -> AddressChoice | None:
     """Return the choice that lets one end of a link be at a broker, or None."""
     name = relay.names[broker]
     return next(
@@ -98,7 +113,8 @@ def picks_of(relay: Relay, arc: Arc) -> Iterator[Pick]:
     """Yield the picks that put an arc where it is."""
     link = relay.topology.links[arc.link]
     for picked, other, at_head in ((arc.head, arc.tail, True), (arc.tail, arc.head, False)):
-        if choice := choice_at(relay, link, picked, at_head=at_head):
+        choice = _choice_at(relay, link, picked, at_head=at_head)
+        if choice and not (choice.follows_failure and relay.names[picked] == choice.brokers[0]):
             yield Pick(choice, relay.names[other], relay.names[picked])
 
 
@@ -106,7 +122,7 @@ def picked_addresses(relay: Relay, numbers: Iterable[int]) -> tuple[RelatedDraft
     """Locate the addresses whose picks the arcs with these numbers need."""
     arcs = [relay.arcs[number] for number in numbers]
     related = (
-        RelatedDraft(arc.place.at_setting(choice.cause.location), f"this address may lead to `{picked}`")
+        RelatedDraft(choice.cause.place_in(arc.place), f"this address may lead to `{picked}`")
         for arc in arcs
         for choice, _, picked in picks_of(relay, arc)
     )

@@ -6,7 +6,7 @@ member is one server of a cluster. A floating node is a stream that can move to 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import combinations, filterfalse, product
@@ -111,11 +111,10 @@ class Scenario:
         links, way = normal.topology.links, self.way
         changed: dict[int, Arc | None] = {}
         for number, arc in enumerate(normal.arcs):
+            link = links[arc.link]
             if arc.connection in connections:
                 changed[number] = None
-            elif arc.tail in down or arc.head in down or (way and links[arc.link].address_choices):
-                # An end may move if its broker has failed, or if the scenario picks brokers for address choices.
-                link = links[arc.link]
+            elif arc.tail in down or arc.head in down or (way and _has_pick(link, way)):
                 tail, head = self._end(link, arc.tail, arc.head), self._end(link, arc.head, arc.tail)
                 if tail is None or head is None or tail == head:
                     changed[number] = None
@@ -255,6 +254,10 @@ class Scenario:
         # A binding is part of the failed broker's configuration, so it does not move.
         target = None if need.local or need.pattern is None else self.moved.of(role).get(need.broker)
         return need if target is None else self.normal.as_called(need, target)._replace(broker=target)
+
+
+def _has_pick(link: Link, way: Way) -> bool:
+    return any(choice.name in way for choice in link.address_choices)
 
 
 def failover_targets_of(relay: Relay, broker: int, role: Role) -> Iterator[int]:
@@ -417,13 +420,15 @@ def may_fail(unit: FailureUnit, cases: Iterable[ToleratedCase]) -> bool:
     return any(unit.counts_against(limit) for case in cases for limit in case)
 
 
-def tolerated(relay: Relay) -> Iterator[Scenario]:
-    """Yield each combination of failures that ``tolerate`` covers once, smallest first.
+def tolerated(relay: Relay, is_spared: Callable[[FailureUnit], bool] | None = None) -> Iterator[Scenario]:
+    """Yield each combination of failures that ``tolerate`` covers once, smallest first. No spared unit fails.
 
     A member is omitted while its brokers keep working, because the combination without it leaves the same topology.
     """
     tolerance = relay.topology.tolerate or Tolerate()
     units = elements(relay) if tolerance.has_failures else []
+    if is_spared is not None:
+        units = [*filterfalse(is_spared, units)]
     totals = [sum(unit.size for unit in units if unit.kind == kind) for kind in _KINDS]
     # Map the numbers of failed connections, brokers and groups to the cases that allow them.
     cases_of: dict[tuple[int, ...], list[ToleratedCase]] = {}

@@ -5,7 +5,8 @@ the literal prefix, both topics meet the same filters and the same loop preventi
 
 The *outline* of a requirement lists every link that its topics may cross, in any failure. It numbers the brokers,
 connections and prefixes in the order in which they appear, and keeps of each filter only the part after the prefix.
-Requirements with equal outlines have corresponding violations if the same numbered brokers and connections fail.
+Requirements with equal outlines have corresponding violations if the same numbered brokers and connections fail, and
+their links pick the same numbered brokers.
 """
 
 from __future__ import annotations
@@ -17,11 +18,12 @@ from typing import NamedTuple, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
 from momlint.analysers.bridged.model.delays import is_timed, processing_time
-from momlint.analysers.bridged.model.form import ArcFilter, Relay
+from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
 from momlint.analysers.bridged.model.picks import preferred
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 from momlint.analysers.bridged.model.requirements import Binding, Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, failover_targets_of
+from momlint.model.facts.choices import AddressChoice
 
 #: A requirement has no outline if it has more routes than this, or if its topics meet more filters.
 MAX_ROUTES, MAX_FILTERS = 100, 400
@@ -29,10 +31,14 @@ _Key = TypeVar("_Key", bound=Hashable)
 
 
 class Outline(NamedTuple):
-    """`number` is equal for equal outlines. `parts` holds the brokers and connections, in the outline's order."""
+    """`number` is equal for equal outlines.
+
+    `parts` holds the brokers and connections, and `choices` the names of the address choices, in the outline's order.
+    """
 
     number: int
     parts: tuple[int | str, ...]
+    choices: tuple[str, ...]
 
 
 class Outlines:
@@ -60,7 +66,8 @@ class Outlines:
                 continue
             lost = [position for position, part in enumerate(outline.parts) if part in failed] if failed else []
             required = () if connected is None else _required_routes(requirement.moved(scenario.moved), connected)
-            groups[outline.number, required, *lost].append(requirement)
+            picks = tuple([scenario.way.get(name, 0) for name in outline.choices])
+            groups[outline.number, required, picks, *lost].append(requirement)
         return [*groups.values()]
 
     def of(self, requirement: Requirement) -> Outline | None:
@@ -75,15 +82,11 @@ class Outlines:
 
     def _is_plain(self, requirement: Requirement) -> bool:
         relay, topic = self._relay, requirement.topic
-        if relay.language.glued or relay.has_choices or relay.has_demand_links or self._has_moving_parts:
+        if relay.language.glued or relay.has_choices or relay.has_demand_links or relay.membership.floating:
             return False
         if topic.clients or topic.queues or topic.never_hosted or requirement.part is not None:
             return False
         return len(requirement.publishers) * max(1, len(requirement.subscribers)) <= MAX_ROUTES
-
-    @cached_property
-    def _has_moving_parts(self) -> bool:
-        return bool(self._relay.topology.has_address_choices or self._relay.membership.floating)
 
     def _trace(self, requirement: Requirement) -> Outline:
         """Follow the prefix of a requirement from its publishers. Raises `TooLarge` if it has no outline."""
@@ -94,6 +97,7 @@ class Outlines:
         if not start or "" in start:
             raise TooLarge
         parts, prefixes, others = _Numbering[int | str](), _Numbering[Tokens](), _Numbering[Hashable]()
+        choices = _Numbering[str]()
         rows: list[Hashable] = [_rest(published, start, separator), requirement.topic.max_hops]
         has_times = is_timed(relay, requirement.topic)
         rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
@@ -133,6 +137,8 @@ class Outlines:
                 rows.append(
                     (settings, others[arc.link, arc.tail], others[arc.link], rest, entry.deny, prefixes[renamed], *ends)
                 )
+                for choice in relay.topology.links[arc.link].address_choices:
+                    rows.append((choices[choice.name], _positions(relay, arc, choice, [*tails, *heads])))
                 for head in heads:
                     if not entry.deny and (head, renamed) not in seen:
                         seen.add((head, renamed))
@@ -142,7 +148,7 @@ class Outlines:
                 rows.append(self._broker_row(part, requirement, others))
                 if has_times:
                     rows.append(processing_time(relay, part))
-        return Outline(self._numbers.setdefault(tuple(rows), len(self._numbers)), tuple(parts))
+        return Outline(self._numbers.setdefault(tuple(rows), len(self._numbers)), tuple(parts), tuple(choices))
 
     def _broker_row(self, broker: int, requirement: Requirement, identities: _Numbering[Hashable]) -> Hashable:
         """Return what decides how a broker treats the topics. Raises `TooLarge` for an internal step or a prefix."""
@@ -180,6 +186,13 @@ class Outlines:
             filters = [(number, entry) for number in self._arcs_from[broker] for entry in arcs[number].entries]
             self._filters_at[broker] = filters, PrefixIndex(prefix_of(entry.pattern) for _, entry in filters)
         return self._filters_at[broker]
+
+
+def _positions(relay: Relay, arc: Arc, choice: AddressChoice, ends: list[int]) -> Hashable:
+    """Return whether a choice is at the head of an arc, and the position of each of its brokers among some `ends`."""
+    is_forward = arc.head == relay.topology.links[arc.link].head
+    positions = {relay.names[broker]: position for position, broker in enumerate(ends)}
+    return choice.at_head == is_forward, *map(positions.get, choice.brokers)
 
 
 class _Numbering(dict[_Key, int]):

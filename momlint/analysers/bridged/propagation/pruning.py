@@ -81,16 +81,30 @@ class Pruner:
         return arcs_at
 
     @cached_property
-    def _inner_arcs(self) -> list[int]:
+    def inner_arcs(self) -> list[int]:
+        """Return the arcs between the brokers that are no leaves."""
         leaves = self.leaves
         return [number for number, arc in enumerate(self._relay.arcs) if leaves.isdisjoint((arc.tail, arc.head))]
+
+    @cached_property
+    def sole_connections(self) -> dict[str, set[int]]:
+        """Return the connections that only carry the messages of leaves which have no other, each with those leaves."""
+        arcs, leaves_of = self._relay.arcs, defaultdict[str, set[int]](set)
+        for leaf in self.leaves:
+            connections = {arcs[number].connection for number in self._arcs_at.get(leaf, ())}
+            if len(connections) == 1:
+                leaves_of[connections.pop()].add(leaf)
+        for arc in arcs:
+            if leaves_of.get(arc.connection, set()).isdisjoint((arc.tail, arc.head)):
+                leaves_of.pop(arc.connection, None)
+        return dict(leaves_of)
 
     def keeping(self, scenario: Scenario, brokers: Collection[int]) -> tuple[Relay, list[int]]:
         """Return the topology of a scenario without the leaves outside `brokers`, and the old number of each arc."""
         arcs, leaves = scenario.relay.arcs, self.leaves
         leaf_arcs = {number for leaf in leaves.intersection(brokers) for number in self._arcs_at[leaf]}
         numbers = sorted(
-            number for number in leaf_arcs.union(self._inner_arcs) if scenario.changed.get(number, True) is not None
+            number for number in leaf_arcs.union(self.inner_arcs) if scenario.changed.get(number, True) is not None
         )
         return scenario.relay.with_arcs([arcs[number] for number in numbers]), numbers
 
@@ -117,8 +131,8 @@ class Pruner:
 
     def _is_stub(self, scenario: Scenario, broker: int) -> bool:
         relay = self._relay
-        moved = [arc for arc in map(scenario.changed.get, self._inner_arcs) if arc is not None]
-        arcs = [*(relay.arcs[number] for number in self._inner_arcs), *moved]
+        moved = [arc for arc in map(scenario.changed.get, self.inner_arcs) if arc is not None]
+        arcs = [*(relay.arcs[number] for number in self.inner_arcs), *moved]
         arriving, leaving = [arc for arc in arcs if arc.head == broker], [arc for arc in arcs if arc.tail == broker]
         return not any(_may_pass_on(relay, first, second) for first in arriving for second in leaving)
 

@@ -188,6 +188,7 @@ class Links:
             choice=None if entry.choice is None else self._choice(id_, entry.choice),
             address_choices=self._address_choices.get(id_, ()),
             selector=self._selectors.get(id_),
+            returns=entry.returns,
         )
         if self._check_unique(link_index, link, has_id=bool(entry.id), ends=ends):
             self.add(link, has_id=bool(entry.id))

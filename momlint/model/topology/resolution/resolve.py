@@ -179,8 +179,7 @@ class Resolver:
             report_unchecked_requirements(context, topology)
             reject_idle_takeover(context, topology)
             report_idle_restarts(context, topology)
-            serve_at_active_nodes(topology, membership.active)
-            add_client_takeovers(topology, membership)
+            self._complete_failover(topology, membership)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
             if may_overlap:
@@ -195,6 +194,15 @@ class Resolver:
         unknown.report(rows_without_colours=recovery.rows_without_colours)
         topology.incomplete = frozenset(context.incomplete)
         return topology
+
+    def _complete_failover(self, topology: Topology, membership: ClusterMembership) -> None:
+        """Add where the clients and links of a bridged topology may be during and after a failure."""
+        serve_at_active_nodes(topology, membership.active)
+        add_client_takeovers(topology, membership)
+        if any(link.alternatives for link in topology.links):
+            from momlint.model.topology.resolution.staying_links import add_staying_links
+
+            add_staying_links(topology, membership, self._completing)
 
     def _resolve_brokers(self, names: NodeNames, clusters: Sequence[Cluster]) -> BrokerResolver:
         context = self._context

@@ -278,6 +278,11 @@ class LinkEntry(Model):
             description="Bridged topologies: maps an endpoint of the link to its failover brokers, in order.",
         )
     )
+    returns: Flag | None = Field(
+        None,
+        description="Bridged topologies: whether the link leaves its `alternatives` once its own end works again. "
+        "`routing.product` supplies the default.",
+    )
     choice: ChoiceEntry | None = Field(
         None,
         description="Bridged topologies: the link competes for messages, or forwards them only under a condition. "

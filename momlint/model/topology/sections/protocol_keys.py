@@ -24,6 +24,7 @@ BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
         "deduplicated",
         "echo",
         "alternatives",
+        "returns",
         "choice",
         "unguarded",
         "forgets",

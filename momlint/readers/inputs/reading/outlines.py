@@ -131,6 +131,9 @@ def read_outlines(kinds: Mapping[str, str], workspace: Workspace) -> dict[str, B
 
 def read_outline(file: str, kind: str, workspace: Workspace, siblings: tuple[str, ...] = ()) -> BrokerOutline | None:
     """Read a standalone file, and keep the whole broker for a check in the same process."""
+    # A topology file often names a folder that the run searches too.
+    if (known := BROKERS.get((file, siblings), workspace)) is not None and known.kind == kind:
+        return outline_of(known)
     queries: set[Query] = set()
     with traced(queries):
         broker = attempt_files(lambda: workspace.in_time(lambda: read_loose(file, kind, workspace, siblings)), [file])

@@ -75,6 +75,7 @@ def read_connector(config: ActiveMqConfig, element: XmlElement, node: str) -> Ne
         no_conduit=None if conduit else attributes["conduitSubscriptions"].at,
         group=group,
         shuffled=frozenset(at for part in parts for at in _shuffled(part)),
+        returns=tuple(pair for part in parts for pair in _returns(part)),
         user=attribute(element, "userName"),
         remote_user=attribute(element, "remoteUserName", attribute(element, "userName")),
         login=login,
@@ -107,6 +108,15 @@ def _shuffled(part: Token) -> Iterator[At]:
     is_ordered = re.search("randomize=(?!true)|priorityBackup=(?!false)", options) or unknown_names(options)
     if scheme_of(part.text) == "failover" and not is_ordered:
         yield from (address.at for address in split_uri(part, "failover"))
+
+
+def _returns(part: Token) -> Iterator[tuple[At, bool]]:
+    """Yield the first address of a list, and whether a connection goes back to it. That needs ``priorityBackup``."""
+    options = part.text.rpartition(")")[2]
+    if unknown_names(options) or "priorityURIs=" in options:
+        return
+    for address in split_uri(part, "masterslave", "failover")[:1]:
+        yield address.at, "priorityBackup=true" in options
 
 
 def _remote(config: ActiveMqConfig, part: Token, uri: Token) -> list[Address]:

@@ -166,6 +166,9 @@ class _Network:
             return None
         remote = self.at(broker, addresses[0]) if addresses else NodeId(route.remote.broker)
         route = route._replace(remote=route.remote._replace(addresses=addresses, key=remote.broker and remote.key))
+        if len(addresses) > 1:
+            returns = dict(pair for connector in settings_of(broker).connectors for pair in connector.returns)
+            route = route._replace(remote=route.remote._replace(returns=returns.get(addresses[0].at)))
         if choice := self._failover_choice(broker, route):
             route = route._replace(remote=route.remote._replace(any_of=(choice,)))
         has_forwards = any(not forward.is_built_in for forward in settings_of(broker).forwards)

@@ -88,6 +88,8 @@ class NetworkConnector:
     remote_login: Credentials
     #: The locations of the addresses that are tried in a random order.
     shuffled: frozenset[At] = frozenset()
+    #: The location of the first address of each list, and whether a connection goes back to it, if that is known.
+    returns: tuple[tuple[At, bool], ...] = ()
 
 
 class Authorisation(NamedTuple):

@@ -165,7 +165,8 @@ def _resolve(brokers: ArtemisBrokers, discovery: Discovery, broker: BrokerBuilde
             report_unknown(broker, remote.addresses[0])
             return route
         addresses = tuple(sorted(remote.addresses, key=is_backup))
-        route = route._replace(remote=remote._replace(addresses=addresses))
+        # A connection tries another address only when it has failed.
+        route = route._replace(remote=remote._replace(addresses=addresses, returns=False))
         if addresses[0].port in brokers.server(brokers.remote(broker, route)).routed_ports:
             message = phrase("connection-router")
             broker.incomplete(addresses[0].at, message, "connect to an acceptor without `router`")

@@ -10,6 +10,7 @@ from operator import attrgetter
 from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import At, Token
@@ -92,6 +93,15 @@ class BridgeSettings:
     size_limit: SizeLimit | None = None
 
 
+def _with_return(remote: End, round_robin: Token | None) -> End:
+    """Record whether a bridge goes back to its first address. It does so unless ``round_robin`` is set."""
+    if round_robin is None:
+        return remote._replace(returns=FORWARDING["mosquitto"].returns)
+    if unknown_names(round_robin.text):
+        return remote
+    return remote._replace(returns=round_robin.text == "false", returns_at=round_robin.at)
+
+
 def add_connection(broker: BrokerBuilder, bridge: BridgeSettings, *, widen: bool) -> None:
     """Add the routes of a bridge, at most one in each direction. See `ReaderContext.widen`.
 
@@ -104,6 +114,8 @@ def add_connection(broker: BrokerBuilder, bridge: BridgeSettings, *, widen: bool
         return
     usable.sort(key=_renames, reverse=True)
     remote, extent = End(addresses=tuple(bridge.addresses)), bridge.at.to(bridge.end or bridge.at)
+    if len(bridge.addresses) > 1:
+        remote = _with_return(remote, bridge.values.get("round_robin"))
     guarantees = bridge_guarantees(dict(bridge.settings), tls=bridge.tls)
     digest = settings_digest(bridge.settings) if broker.kind == "mosquitto" else ""
     for outward in (True, False):

@@ -15,6 +15,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.link_traits import TLS
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
@@ -210,6 +211,7 @@ class _Leaves:
         learnt = [node for node in learnt_hubs(self.mesh, broker, leaf, user.account) if node not in others]
         choices = tuple(hub_choices(self.mesh, broker, leaf, NodeId(hub.id, user.account))) if hub else ()
         hub_end = End(hub.id if hub else "", user.account, tuple(leaf.addresses), (*others, *learnt), any_of=choices)
+        hub_end = hub_end._replace(returns=FORWARDING["nats"].returns)
         assumes = (LEARNT,) if learnt and self.linker.manifest.declares_failures else ()
         for outward, rule in ((True, remote.outgoing), (False, remote.incoming)):
             route = Route(

@@ -16,6 +16,7 @@ from momlint.base.spelling import is_slip
 from momlint.findings import Severity
 from momlint.findings.verdict import Condition
 from momlint.model.facts.choices import ChoiceCause
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At, Token
@@ -249,7 +250,7 @@ class Wiring:
                 peer, vhost = self.broker_at(broker, address), address.path or default_vhost
                 if peer is not None and vhost in rabbit(peer).keys:
                     standby.append(NodeId(peer.id, rabbit(peer).keys[vhost]))
-        end = self.end(spot, addresses)._replace(standby=tuple(standby))
+        end = self.end(spot, addresses)._replace(standby=tuple(standby), returns=FORWARDING["rabbitmq"].returns)
         nodes = tuple(dict.fromkeys((NodeId(end.broker, end.key), *standby)))
         if not end.broker or len(nodes) < 2:
             return end
