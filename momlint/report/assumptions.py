@@ -83,6 +83,7 @@ _OTHER_CONDITIONS: Final = {
     "existing-consumers": "JetStream consumers exist before a failure, which can stop the meta group that creates them",
     "best-uplink": "edges use their best uplink (see `routing.uplinks`)",
     "computed-routes": "brokers take shortest paths (see `routing.product`)",
+    "clusters-are-hubs": "a cluster is the hub of each of its links without `kind`",
     "one-hub": "each leaf node has one hub",
     "missing-latencies": "links without `latency_ms` take no time",
     "lock-manager": "the lock manager of each primary and backup stays available",

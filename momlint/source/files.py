@@ -38,6 +38,22 @@ class Files(Protocol):
         """Return the sorted names of the files and folders in the folder `path`."""
 
 
+class NoFiles:
+    """The `Files` of a broker that has no configuration on disk."""
+
+    def read(self, parent: str, path: str) -> File:
+        """Raise `FileNotFoundError`."""
+        raise FileNotFoundError(path)
+
+    def folder(self, parent: str, path: str, suffix: str) -> list[File]:
+        """Raise `FileNotFoundError`."""
+        raise FileNotFoundError(path)
+
+    def entries(self, parent: str, path: str) -> list[str]:
+        """Raise `FileNotFoundError`."""
+        raise FileNotFoundError(path)
+
+
 class RecordingFiles:
     """Wraps `Files` and records the names of the files that were read."""
 

@@ -41,6 +41,9 @@ class LinkComparison:
         design, sides = self._design, self._sides
         missing, extra = [], []
         for ends in {**design.designed, **design.deployed}:
+            if (other_kind := self._other_kind(ends)) is not None:
+                yield other_kind
+                continue
             if ends[0] == ends[1] or (ends not in design.designed and sides.is_internal(ends)):
                 continue
             try:
@@ -54,6 +57,16 @@ class LinkComparison:
                 yield self._not_compared(ends, phrase("design-filters-too-large"), "simplify the filters")
         yield from self._unpaired(missing, extra)
         yield from self._omitted_extras()
+
+    def _other_kind(self, ends: Ends) -> Difference | None:
+        """Return the difference if the deployed links have another ``kind``. It explains all their other settings."""
+        deployed = self._design.deployed.get(ends, ())
+        if not deployed or self._sides.has_unknown_settings(ends):
+            return None
+        for designed in self._design.designed.get(ends, ()):
+            if (mismatch := self._settings.other_kind(designed, deployed)) is not None:
+                return self._other_setting(ends, designed, mismatch)
+        return None
 
     def _omitted_extras(self) -> Iterator[Difference]:
         """Yield the extra links that never stay up. The reader's own finding may be only a warning."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property, partial
 from typing import Final, NamedTuple, TypeAlias
 
@@ -73,6 +73,30 @@ class LinkSettings:
         if written and written.entry and written.entry.guard and written.entry.guard.hops is not None:
             return None if written.entry.assumed else written.entry.guard.hops
         return self._design.guard[0].hops if self._design.guard else None
+
+    def other_kind(self, designed: Link, deployed: Sequence[Link]) -> Mismatch | None:
+        """Return the mismatch if none of some deployed links has the ``kind`` that a designed link states."""
+        if designed.kind is None:
+            return None
+        first = None
+        for link in deployed:
+            mismatch = self._kind(designed, link)
+            if mismatch is None:
+                return None
+            first = first or mismatch
+        return first
+
+    def _kind(self, designed: Link, deployed: Link) -> Mismatch | None:
+        configured = self._sides.routes.get(deployed.id)
+        kind = None if configured is None else configured.route.kind
+        if configured is None or kind != designed.kind:
+            return _other_value("kind", designed.kind, kind, self._sides.address_place(deployed))
+        wanted = self._design.leaf_nodes.get(designed.place)
+        found = deployed.tail if configured.route.outward else deployed.head
+        if wanted is None or self._design.units[wanted] == self._design.units[found]:
+            return None
+        clause = phrase("design-other-dialler", found=self._sides.name(found), wanted=self._sides.name(wanted))
+        return Mismatch("kind", clause, self._sides.address_place(deployed))
 
     def _hops(self, designed: Link, deployed: Link, position: int) -> Mismatch | None:
         limit = self.hop_limit(designed)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-ProductName: TypeAlias = Literal["mosquitto", "nats", "qpid", "rabbitmq", "zenoh"]
+ProductName: TypeAlias = Literal["kafka", "mosquitto", "nats", "qpid", "rabbitmq", "zenoh"]
 #: Whether a broker without transit uses its best uplink for each message, or stays with any one that works.
 Uplinks: TypeAlias = Literal["best", "one"]
 
@@ -14,7 +14,7 @@ class Forwarding(NamedTuple):
     """The behaviour of a product's links, in the terms of the ``routing`` section."""
 
     protocol: Literal["shortest-path", "relay"]
-    syntax: Literal["mqtt", "amqp", "nats"]
+    syntax: Literal["mqtt", "amqp", "nats", "kafka"]
     #: The loop prevention that applies to every link.
     guard: Mapping[str, object]
     #: The hop limit of a link that states none.
@@ -29,6 +29,7 @@ class Forwarding(NamedTuple):
 FEDERATION_HOPS: Final = 1
 #: Add a product only if real brokers confirm its row. Qpid's use of uplinks follows its source.
 FORWARDING: Final[Mapping[str, Forwarding]] = {
+    "kafka": Forwarding("relay", "kafka", {}),  # The loop prevention depends on the flows, so linking sets it.
     "mosquitto": Forwarding("relay", "mqtt", {"split_horizon": "connection"}, returns=True),
     "nats": Forwarding("relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True, returns=False),
     "qpid": Forwarding("shortest-path", "amqp", {}, uplinks="one"),
@@ -40,3 +41,35 @@ FORWARDING: Final[Mapping[str, Forwarding]] = {
 def is_router(product: str) -> bool:
     """Return whether a product computes routes. The products without a row all relay."""
     return product in FORWARDING and FORWARDING[product].protocol != "relay"
+
+
+#: The values of a link's ``kind``.
+KindName: TypeAlias = Literal["route", "gateway", "leaf", "identity"]
+
+
+class LinkKind(NamedTuple):
+    """A kind of connection of one product. The product decides everything that is not among its `keys`."""
+
+    product: str
+    noun: str
+    #: The keys of bridged links that it takes.
+    keys: tuple[str, ...] = ()
+    #: Whether one connection always carries both directions.
+    is_two_way: bool = True
+
+
+LINK_KINDS: Final[Mapping[str, LinkKind]] = {
+    "route": LinkKind("nats", "a NATS route"),
+    "gateway": LinkKind("nats", "a NATS gateway"),
+    "leaf": LinkKind("nats", "a NATS leaf connection", ("topics", "alternatives", "returns")),
+    "identity": LinkKind("kafka", "a MirrorMaker flow", ("topics", "durable"), is_two_way=False),
+}
+#: What a link without ``kind`` is, for the products that decide the behaviour of such a link too.
+DEFAULT_KINDS: Final[Mapping[str, LinkKind]] = {"kafka": LINK_KINDS["identity"]}
+#: The reader whose files have the links of a product, if it has another name than the product.
+LINK_READERS: Final[Mapping[str, str]] = {"kafka": "mm2"}
+
+
+def is_deployed(product: str, readers: Collection[str]) -> bool:
+    """Return whether one of the `readers` of a deployment's files belongs to a product."""
+    return product in readers or LINK_READERS.get(product) in readers

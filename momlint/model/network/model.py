@@ -10,6 +10,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Condition, Omission, Standing
 from momlint.model.facts.choices import Choice, ChoiceCause
 from momlint.model.facts.durability import KEPT, UNSTATED, Durability
+from momlint.model.facts.forwarding import KindName
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import Feature, SizeLimit
@@ -237,6 +238,8 @@ class Route(NamedTuple):
     cuts: tuple[Cut, ...] = ()
     #: Whether it is a short cut for a path of several links, so that no connection joins its ends.
     is_shortcut: bool = False
+    #: The ``kind`` that a design gives the connection. See `momlint.model.facts.forwarding`.
+    kind: KindName | None = None
     #: The cost of a link between routers. Such a link carries all messages in both directions.
     cost: int = 1
     #: What happens to the messages that are published while the route is down.

@@ -54,6 +54,8 @@ class Design:
     unconfirmed: list[Link] = field(default_factory=list)
     #: The written links that state a ``cost``.
     with_cost: set[Place] = field(default_factory=set)
+    #: The broker that dials each written link with ``kind: leaf``.
+    leaf_nodes: dict[Place, int] = field(default_factory=dict)
     #: The written ``routing.guard``.
     guard: tuple[Guard, Place] | None = None
 

@@ -10,13 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Protocol, TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from momlint.base.access import Access, Refused
 from momlint.base.phrasing import phrase
 from momlint.compat.wording import rewritten
 from momlint.findings import Draft, Part, Place, Position, Problem, Related, Severity, SharedEntry, Span
 from momlint.model.topology.alike_includes import AlikeIncludes
+from momlint.model.topology.configuration import LinkDesign, LoweredConfiguration
 from momlint.model.topology.files import IncludedFiles, directory, is_address, is_pattern, join
 from momlint.model.topology.requirements.required_messages import MessageFiles, reject_messages
 from momlint.model.topology.resolution.resolve import Resolver
@@ -33,17 +34,9 @@ from momlint.source import Document, ScalarNode, Source, inside
 from momlint.source.collector import collector_paused
 
 if TYPE_CHECKING:
-    from momlint.model.facts.choices import AddressChoice, Choice
-    from momlint.model.facts.clients import ClientHop
-    from momlint.model.facts.durability import LinkDurability
-    from momlint.model.facts.inlets import Inlet
-    from momlint.model.facts.link_traits import LinkTraits
-    from momlint.model.facts.selectors import LinkSelector
-    from momlint.model.facts.stores import Cluster
     from momlint.model.network.content import ContentNetwork
     from momlint.model.topology.design import Design
     from momlint.model.topology.model import BrokerEntry
-    from momlint.source.node_names import NodeNames
 
 #: Includes within includes go no deeper than this.
 _DEEPEST = 32
@@ -79,6 +72,8 @@ class LoadedTopology:
     origins: Origins = field(default_factory=Origins)
     #: What the file states about the brokers and links of `configuration`, if anything.
     design: Design | None = None
+    #: The conditions that the products assume for the links with a ``kind``, each with its number of links.
+    assumed: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def content(self) -> ContentNetwork | None:
@@ -157,79 +152,6 @@ class LoadedTopology:
         )
 
 
-class LoweredConfiguration(Protocol):
-    """Broker configuration that was converted to the topology language."""
-
-    @property
-    def sources(self) -> Sequence[Source]:
-        """Return the converted files, each with one document."""
-
-    @property
-    def problems(self) -> Sequence[Problem]:
-        """Return the problems in the original files."""
-
-    @property
-    def kinds(self) -> dict[str, str]:
-        """Return the product of each file."""
-
-    @property
-    def routed(self) -> bool:
-        """Return whether the brokers are routers."""
-
-    @property
-    def content(self) -> ContentNetwork | None:
-        """Return the network's paths if its routes select messages by their content."""
-
-    @property
-    def names(self) -> NodeNames:
-        """Return the nouns and deployed names of the nodes."""
-
-    @property
-    def has_unknown_links(self) -> bool:
-        """Return whether input that was not understood may add links or change their costs."""
-
-    @property
-    def inlets(self) -> Mapping[tuple[str, str], Inlet]:
-        """Return the topics that enter each required queue, by broker name and queue name."""
-
-    @property
-    def choices(self) -> Mapping[str, Choice]:
-        """Return the choices of the links with their causes, by link id."""
-
-    @property
-    def address_choices(self) -> Mapping[str, tuple[AddressChoice, ...]]:
-        """Return the ends that the system picks when it connects, by link id."""
-
-    @property
-    def selectors(self) -> Mapping[str, LinkSelector]:
-        """Return the settings that select the topics of links from elsewhere, by link id."""
-
-    @property
-    def client_hops(self) -> Sequence[ClientHop]:
-        """Return the connections of the applications."""
-
-    @property
-    def clusters(self) -> Sequence[Cluster]:
-        """Return the clusters with their members and stores."""
-
-    @property
-    def parts(self) -> Mapping[str, str]:
-        """Map each broker that only models an internal step to the broker that it belongs to."""
-
-    @property
-    def hosts(self) -> Mapping[str, str]:
-        """Map each virtual host, account and internal step to the broker process that runs it."""
-
-    def link_durability(self) -> dict[str, LinkDurability]:
-        """Return the durability of each link, by link id."""
-
-    def link_traits(self) -> dict[str, LinkTraits]:
-        """Return the traits of each link, by link id."""
-
-    def links_affected_by(self, problems: Sequence[Problem]) -> set[str]:
-        """Return the ids of the links that these problems stop, or force to another address than their first."""
-
-
 #: Reports a file that cannot be used, with the place that names it, a message and a help line.
 Reject: TypeAlias = Callable[[Place, str, str], None]
 #: Reads the configuration files that a manifest names. It returns None if it can read none.
@@ -243,19 +165,21 @@ def load_source(
     access: Access | None = None,
     configure: Configure | None = None,
     kinds: Callable[[], Collection[str]] | None = None,
+    link_design: LinkDesign | None = None,
 ) -> list[LoadedTopology]:
     """Load each non-empty YAML document of a file. Mistakes become problems, never exceptions.
 
     `access` limits includes, by default to the file's folder. `read` and `find` replace the reading and globbing of
     included files. `configure` reads a manifest's configuration files. `kinds` returns the products that a
-    broker's ``kind`` may name; None allows any. An empty file gives one result with a problem.
+    broker's ``kind`` may name; None allows any. Without `link_design`, a link with a ``kind`` leaves ``links``
+    incomplete. An empty file gives one result with a problem.
     """
     with collector_paused():
         if access is None:
             access = Access.of(source.file)
         files = IncludedFiles(access, read, find)
         loaded = [
-            Loader(source, number, document, files).run(configure, kinds)
+            Loader(source, number, document, files).run(configure, kinds, link_design)
             for number, document in enumerate(filled_documents(source))
         ]
     if not loaded and not source.problems:
@@ -337,14 +261,17 @@ class Loader:
         # The real paths of the files in the current chain of includes.
         self.chain: list[str] = [files.access.identity(source.file)]
 
-    def run(self, configure: Configure | None, kinds: Callable[[], Collection[str]] | None) -> LoadedTopology:
+    def run(
+        self, configure: Configure | None, kinds: Callable[[], Collection[str]] | None, link_design: LinkDesign | None
+    ) -> LoadedTopology:
         """Load the document, its includes and the configuration files that its brokers name."""
         self.read(kinds)
         own_count = len(self.checked)
         configuration = configure(self.loaded, self.refuse) if self.is_manifest() and configure is not None else None
         if configuration is not None:
             self.add_configuration(configuration)
-        return self.resolve(_stem(self.loaded.source.file), None if configuration is None else own_count)
+        completing = None if configuration is None else own_count
+        return self.resolve(_stem(self.loaded.source.file), completing, link_design=link_design)
 
     def read(self, kinds: Callable[[], Collection[str]] | None = None) -> Loader:
         """Validate the document and its includes, and expand their short forms."""
@@ -426,6 +353,7 @@ class Loader:
         name: str,
         index: int,
         workloads: Collection[str],
+        link_design: LinkDesign,
     ) -> LoadedTopology:
         """Return the topology of a configuration and of the `share` of the documents that concerns it."""
         loader = Loader(self.loaded.source, index, self.document, self.files)
@@ -435,7 +363,7 @@ class Loader:
         loader.checked += share
         loader.lost = set(self.lost)
         loader.add_configuration(configuration)
-        return loader.resolve(name, len(share), workloads)
+        return loader.resolve(name, len(share), workloads, link_design)
 
     def problems(self) -> list[Problem]:
         """Return the mistakes that validation and includes have found."""
@@ -456,7 +384,9 @@ class Loader:
         if configuration.routed and configuration.has_unknown_links:
             self.lost.add("links")
 
-    def resolve(self, name: str, completing: int | None, workloads: Collection[str] = ()) -> LoadedTopology:
+    def resolve(
+        self, name: str, completing: int | None, workloads: Collection[str] = (), link_design: LinkDesign | None = None
+    ) -> LoadedTopology:
         """Resolve all names. Documents from index `completing` on may add to brokers that a manifest declares."""
         loaded = self.loaded
         if any(checked.is_too_large for checked in self.checked):
@@ -464,6 +394,8 @@ class Loader:
             return loaded
         directories = [directory(source.file) for source, _ in loaded.documents]
         resolver = Resolver(self.checked, directories, name, self.lost, completing, loaded.origins)
+        if link_design is not None:
+            resolver.lower_kinds_with(link_design, loaded.locate)
         if (files := loaded.configuration) is None:
             loaded.topology = resolver.run()
         else:
@@ -481,7 +413,7 @@ class Loader:
                 names=files.names,
                 workloads=workloads,
             )
-        loaded.design = resolver.design
+        loaded.design, loaded.assumed = resolver.design, resolver.assumed
         has_messages = any(checked.messages for checked in self.checked)
         if has_messages and loaded.topology is not None and loaded.content is None:
             resolver.drafts += reject_messages(loaded.topology)

@@ -135,6 +135,7 @@ class Link:
     choice: Choice | None = None
     address_choices: tuple[AddressChoice, ...] = ()
     selector: LinkSelector | None = None
+    kind: str | None = None
     #: Whether the file states a latency for each direction, which may be 0.
     has_latency: bool = field(default=False, compare=False)
     returns: bool | None = None

@@ -171,9 +171,7 @@ def _open(
     for index, (joined, (_, documents)) in enumerate(zip(parts, shares, strict=True)):
         name = _part_name(deployment, joined, parts)
         if description is not None and documents is not None:
-            topologies.append(
-                description.loader.with_configuration(joined, documents, name, index, deployment.workload_names)
-            )
+            topologies.append(description.load(joined, documents, name, index, deployment.workload_names))
         else:
             topologies.append(load_configuration(joined, workspace.access(deployment.files[0]), name, index))
         topologies[-1].kinds.update(dict.fromkeys(read_only, deployment.grouped_by))

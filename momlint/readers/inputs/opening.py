@@ -21,8 +21,10 @@ from momlint.source.readers import Reader, read_any
 from momlint.source.utf8 import as_utf8
 
 if TYPE_CHECKING:
+    from momlint.model.network.designed import DesignedLink
     from momlint.model.network.linking import Assumption
     from momlint.model.network.lowering import Lowered
+    from momlint.model.topology.validation.validate import ValidatedDocument
     from momlint.readers.inputs.topology_files.manifest import ReadBrokers
     from momlint.source import Source
 
@@ -166,8 +168,15 @@ def _open_topology(
         access=access,
         configure=configure,
         kinds=_product_kinds,
+        link_design=_link_design,
     )
     return opened
+
+
+def _link_design(product: str, links: Sequence[DesignedLink], documents: Sequence[ValidatedDocument]) -> Lowered:
+    from momlint.readers.inputs.topology_files.designed_links import link_design  # Most files need no product.
+
+    return link_design(product, links, documents)
 
 
 def _product_kinds() -> list[str]:

@@ -117,6 +117,7 @@ CASES = {
     "links: [{from: a, to: c, topics: [{filter: u}], durable: <<false|true>>}]",
     "links.availability": "links: [{between: [a, c], <<availability: 0.5>>}]",
     "links.connection": ECHO.replace("k}]", "<<k|m>>}]") + ", routing: {guard: {split_horizon: connection}}",
+    "links.kind": "links: [{from: a, to: c, <<kind: identity>>}], routing: {product: kafka}",
     "links.echo": ECHO.replace("k},", "k, <<echo: true>>},") + ", routing: {guard: {split_horizon: connection}}",
     "links.topics": "links: [{from: c, to: a, <<topics: [{filter: u}]>>}]",
     "links.topics.filter": "links: [{from: c, to: a, topics: [{filter: <<t/x|u>>}]}]",

@@ -45,9 +45,12 @@ def check_leaf_nodes(relay: Relay, *, is_deployed: bool) -> LeafNodes:
     networks: DisjointSets[int] = DisjointSets()
     forest: dict[int, list[tuple[Arc, int]]] = defaultdict(list)
     closing = []
-    for arc in _connections(relay):
+    links = relay.topology.links
+    # The product's linker has checked the links with a `kind`, so only another link can close a cycle.
+    for arc in sorted(_connections(relay), key=lambda arc: links[arc.link].kind is None):
         if networks.root(arc.tail) == networks.root(arc.head):
-            closing.append(arc)
+            if links[arc.link].kind is None:
+                closing.append(arc)
         else:
             networks.join(arc.tail, arc.head)
             forest[arc.tail].append((arc, arc.head))
@@ -60,8 +63,10 @@ def check_leaf_nodes(relay: Relay, *, is_deployed: bool) -> LeafNodes:
             result.drafts.append(_cycle_draft(relay, arc, path))
     result.reported = {arc.connection for arc in relay.arcs if networks.root(arc.tail) in cyclic}
     # A link does not say which end is the leaf node, and a leaf node passes no subscriptions between two hubs.
-    if any(len(neighbours) > 1 for neighbours in forest.values()):
-        result.assumed.add("one-hub")
+    for neighbours in forest.values():
+        kinds = {links[arc.link].kind for arc, _ in neighbours}
+        if len(neighbours) > 1 and None in kinds:
+            result.assumed.add("one-hub" if kinds <= {None, "leaf"} else "clusters-are-hubs")
     return result
 
 
@@ -78,8 +83,11 @@ def _connections(relay: Relay) -> Iterator[Arc]:
 def _cycle_draft(relay: Relay, closing: Arc, path: tuple[Arc, ...]) -> Draft:
     brokers = sorted({end for arc in path for end in (arc.tail, arc.head)})
     names = listed([relay.names[broker] for broker in brokers], 6)
-    help_ = "leaf nodes must form a tree: write a cluster as one broker, and a standby hub under `alternatives`"
-    if len(path) == 1:
+    help_ = (
+        "leaf nodes must form a tree: write `kind: route` within a cluster, `kind: gateway` between the clusters of a "
+        "supercluster, and a standby hub under `alternatives`"
+    )
+    if len(path) == 1 and relay.topology.links[path[0].link].kind is None:
         help_ = "give both links the same `connection`, because one leaf connection carries both directions"
     return Draft(
         "MOM206",

@@ -41,6 +41,8 @@ class ResolutionContext:
         self.section_places: dict[str, Place] = {}
         #: The ``kind`` entries of brokers without configuration that confirm or contradict the topology's product.
         self.judged_kinds: set[Place] = set()
+        #: Whether the ``kind`` of a link has a finding that asks for another ``routing`` section.
+        self.lacks_product = False
         self._locate_sections()
 
     def _locate_sections(self) -> None:
@@ -84,7 +86,7 @@ class ResolutionContext:
         unread = (("routing",), ("routing", "protocol"), ("routing", "product"))
         if any(draft.place.path in unread for checked in self.documents for draft in checked.drafts):
             return True
-        if any("routing.protocol" in checked.lost for checked in self.documents):
+        if self.lacks_product or any("routing.protocol" in checked.lost for checked in self.documents):
             return True
         has_protocol = any("routing.protocol" in checked.order for checked in self.documents)
         has_config = any(entry and entry.config for _, model in self.models for entry in (model.brokers or {}).values())

@@ -25,6 +25,7 @@ from momlint.model.topology.syntaxes import Syntax
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster
     from momlint.model.topology.model import BrokerEntry, LinkEntry
+    from momlint.model.topology.resolution.kind_lowering import KindLowering, LoweredLink
 
 
 def designed_clusters(
@@ -40,7 +41,17 @@ def designed_clusters(
 class DesignResolver:
     """Builds the `Design` of a topology whose first `written` documents are those of its topology file."""
 
-    def __init__(self, context: ResolutionContext, brokers: BrokerResolver, links: Links, written: int) -> None:
+    def __init__(
+        self,
+        context: ResolutionContext,
+        brokers: BrokerResolver,
+        links: Links,
+        written: int,
+        kinds: KindLowering | None,
+    ) -> None:
+        self._kinds = kinds
+        #: What the product makes of each written link with a ``kind``.
+        self._lowered: Mapping[Place, LoweredLink] = {}
         self._context = context
         self._brokers = brokers
         self._links = links
@@ -115,6 +126,10 @@ class DesignResolver:
         documents = (context.documents[number] for number, _ in self._written)
         has_lost_entries = any({"links", "brokers"} & (checked.incomplete | checked.lost) for checked in documents)
         has_mistakes = len(written) < len(self._entries) or mistakes < len(context.drafts) or self._brokers.unknown
+        if self._kinds is not None:
+            self._lowered = self._kinds.lower(written, is_compared=True)
+            design.leaf_nodes = {link.place: link.tail for link in written if link.kind == "leaf"}
+            has_mistakes = has_mistakes or self._kinds.has_mistakes
         design.is_valid = not (has_lost_entries or has_mistakes or "brokers" in context.lost)
         design.with_cost = {place for place, entry in self._entries.items() if "cost" in entry.model_fields_set}
         return written
@@ -129,11 +144,16 @@ class DesignResolver:
             units.append(min((owner, *membership.namesakes.get(owner, ()))))
         return units
 
+    def _directions(self, written: Link) -> Sequence[Link]:
+        """Return the one-way links that a written link stands for."""
+        lowered = self._lowered.get(written.place)
+        return [*directions(written)] if lowered is None else lowered.links
+
     def _combine(self, written: Sequence[Link]) -> None:
         """Put the added links before the deployed ones, and let scenarios use the names of all written links."""
         by_ends: dict[Ends, list[Link]] = defaultdict(list)
         for link in written:
-            for direction in directions(link):
+            for direction in self._directions(link):
                 by_ends[self._design.ends_of(direction)].append(direction)
         deployed = {link.id: link for link in self._links.take()}
         added: dict[Place, list[Link]] = defaultdict(list)
@@ -151,8 +171,20 @@ class DesignResolver:
         indices = {link.place: self._add(link, added[link.place], deployed) for link in written}
         index_of = {id_: self._links.add(link, has_id=True) for id_, link in deployed.items()}
         for link in written:
-            if counterparts[link.place] or len(indices[link.place]) != 1:
-                self._name(link, sorted({*indices[link.place], *(index_of[id_] for id_ in counterparts[link.place])}))
+            lowered = self._lowered.get(link.place)
+            place = link.place if lowered is None else lowered.connection
+            standing_for = sorted({*indices[place], *(index_of[id_] for id_ in counterparts[place])})
+            if lowered is not None or counterparts[place] or len(standing_for) != 1:
+                self._links.name(link, self._entries[link.place], standing_for)
+            if link.connection is not None:
+                self._name_connection(link.connection, standing_for)
+
+    def _name_connection(self, connection: str, indices: Sequence[int]) -> None:
+        """Let a written ``connection`` refer to some further links. Without any, the comparison reports its link."""
+        names = self._links.names
+        names.by_designed_connection.setdefault(connection, []).extend(indices)
+        if not indices:
+            names.dropped_ids.add(connection)
 
     def _addition(self, link: Link, parallel: Sequence[Link]) -> Link | None:
         """Record one direction of a written link in the design, and return what it adds to the topology."""
@@ -184,22 +216,11 @@ class DesignResolver:
             return []
         if additions == [*directions(written)]:
             additions = [written]
-        elif len(additions) > 1:
+        elif len(additions) > 1 and written.place not in self._lowered:
             additions = [replace(link, connection=link.connection or link.id) for link in additions]
-        if written.id in deployed:  # The facts of the configuration are stored by id.
+        if any(link.id in deployed for link in additions):  # The facts of the configuration are stored by id.
             additions = [replace(link, id=f"{link.id} (written)") for link in additions]
         return [self._links.add(link, has_id=bool(self._entries[written.place].id)) for link in additions]
-
-    def _name(self, written: Link, indices: list[int]) -> None:
-        """Make the names of a written link refer to the links with these indices."""
-        entry, names = self._entries[written.place], self._links.names
-        if not indices:  # The comparison reports the missing link.
-            names.dropped_ids.add(written.id)
-            names.dropped_ends.add(frozenset(entry.between or (entry.source, entry.target)))
-            return
-        names.by_given_id[written.id] = indices
-        if entry.between and not entry.id:
-            names.by_given_id["--".join(reversed(entry.between))] = indices
 
 
 def _counterparts(written: Link, parallel: Sequence[Link], deployed: Sequence[Link]) -> Sequence[Link]:

@@ -119,8 +119,8 @@ def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bo
     elif _states(context, "protocol"):
         change = "replace `protocol` with `product: mosquitto`, or set `routing: {protocol: relay}` with a `guard`"
     else:
-        first, *others = (product for product in FORWARDING if not is_router(product))
-        by_product = f"`routing: {{product: {first}}}` (or {', '.join(others)})"
+        others = [product for product in FORWARDING if not is_router(product) and product != "mosquitto"]
+        by_product = f"`routing: {{product: mosquitto}}` (or {', '.join(others)})"
         change = f"set {by_product}, or `routing: {{protocol: relay}}` with a `guard`"
     conflicting = [name.partition(" ")[0] for name in _routed_fields(context)]
     return f"or remove {listed(conflicting)} and {change}" if conflicting else f"or {change}"

@@ -37,6 +37,8 @@ class LinkNames:
     given: set[int] = field(default_factory=set)
     #: Links already reported as duplicates.
     reported: set[int] = field(default_factory=set)
+    #: The deployed links that stand for each ``connection`` of a design.
+    by_designed_connection: dict[str, list[int]] = field(default_factory=dict)
     #: The ids and endpoints of links that were declared but dropped because of an error.
     dropped_ids: set[str] = field(default_factory=set)
     dropped_ends: set[frozenset[str]] = field(default_factory=set)
@@ -85,6 +87,17 @@ class Links:
         links, self.declared = self.declared, []
         self.names = LinkNames(dropped_ids=self.names.dropped_ids, dropped_ends=self.names.dropped_ends)
         return links
+
+    def name(self, written: Link, entry: LinkEntry, indices: list[int]) -> None:
+        """Make the names of a written link refer to the links that stand for it, which have these indices."""
+        names = self.names
+        if not indices:  # A finding explains why the link is missing.
+            names.dropped_ids.add(written.id)
+            names.dropped_ends.add(frozenset(entry.between or (entry.source, entry.target)))
+            return
+        names.by_given_id[written.id] = indices
+        if entry.between and not entry.id:
+            names.by_given_id["--".join(reversed(entry.between))] = indices
 
     def find_by_endpoints(self, item: str) -> list[int]:
         """Return the links that match `a--b` or `a->b`, trying every split of the name into two broker ids."""
@@ -149,7 +162,14 @@ class Links:
                 )
             )
             return
-        link_index = len(self.declared)
+        link = self.link_of(entry, Place(number, path), tail, head)
+        if self._check_unique(len(self.declared), link, has_id=bool(entry.id), ends=ends):
+            self.add(link, has_id=bool(entry.id))
+
+    def link_of(self, entry: LinkEntry, place: Place, tail: int, head: int) -> Link:
+        """Return the link of an entry whose ends are the brokers `tail` and `head`."""
+        number, path, one_way = place.document, place.path, not entry.between
+        ends = (entry.source, entry.target) if one_way else (entry.between[0], entry.between[1])
         # A mapping gives a cost or latency for each direction.
         cost, latency = entry.cost, entry.latency_ms
         cost_back = latency_back = None
@@ -158,12 +178,11 @@ class Links:
         has_latency = "latency_ms" in entry.model_fields_set
         if isinstance(latency, dict):
             has_latency = len(latency) == (1 if one_way else 2)
-            place = Place(number, (*path, "latency_ms"))
-            latency, latency_back = self._by_direction(latency, ends, one_way, place, 0.0)
+            latency, latency_back = self._by_direction(latency, ends, one_way, place.below("latency_ms"), 0.0)
         id_ = entry.id or ("->" if one_way else "--").join(ends)
-        link = Link(
+        return Link(
             id_,
-            Place(number, path),
+            place,
             tail,
             head,
             one_way=one_way,
@@ -189,9 +208,8 @@ class Links:
             address_choices=self._address_choices.get(id_, ()),
             selector=self._selectors.get(id_),
             returns=entry.returns,
+            kind=entry.kind,
         )
-        if self._check_unique(link_index, link, has_id=bool(entry.id), ends=ends):
-            self.add(link, has_id=bool(entry.id))
 
     def add(self, link: Link, *, has_id: bool) -> int:
         """Add a valid link, and return its index. `has_id` means that its id is explicit."""

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.facts.forwarding import FORWARDING, is_router
+from momlint.model.facts.forwarding import FORWARDING, is_deployed, is_router
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolved import Topology
 
@@ -25,7 +25,7 @@ def resolve_product(context: ResolutionContext, topology: Topology, deployed: Co
         topology.uplinks = FORWARDING[product].uplinks
         if place.document < written < len(context.documents):
             topology.syntax = FORWARDING[product].syntax  # The files of routers state none. Any stated one comes later.
-        if deployed and topology.links and product not in deployed and place.document < written:
+        if deployed and topology.links and not is_deployed(product, deployed) and place.document < written:
             message = phrase("product-not-deployed", product=product)
             context.drafts.append(Draft("MOM206", place, message, "correct or remove `product`"))
         elif not deployed and not context.is_routing_unread() and not _has_protocol(product, topology):

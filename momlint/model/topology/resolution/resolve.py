@@ -14,9 +14,11 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.clients import ClientHop
+from momlint.model.facts.forwarding import DEFAULT_KINDS
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
+from momlint.model.topology.guards import Guard
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.bridged import resolve_bridged
 from momlint.model.topology.resolution.brokers import BrokerResolver
@@ -48,7 +50,9 @@ from momlint.model.topology.validation.validate import WITHOUT_BROKERS, Validate
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
+    from momlint.model.topology.configuration import LinkDesign
     from momlint.model.topology.design import Design
+    from momlint.model.topology.resolution.kind_lowering import KindLowering, Locate
 
 
 class Resolver:
@@ -74,6 +78,15 @@ class Resolver:
         self._completing = len(documents) if completing is None else completing
         self.drafts = self._context.drafts
         self.design: Design | None = None
+        #: See `momlint.model.topology.load.LoadedTopology.assumed`.
+        self.assumed: Mapping[str, int] = {}
+        #: The loop prevention that linking gives the links with a ``kind``.
+        self._product_guard: Guard | None = None
+        self._linking: tuple[LinkDesign, Locate] | None = None
+
+    def lower_kinds_with(self, link_design: LinkDesign, locate: Locate) -> None:
+        """Supply what the links with a ``kind`` need. Call this before `run`."""
+        self._linking = link_design, locate
 
     def run(
         self,
@@ -95,7 +108,7 @@ class Resolver:
 
         `has_routers` means that the configuration files of a manifest describe routers. `workloads` names the
         containers that are no brokers, and `products` the products of the files. The other arguments are as in
-        `momlint.model.topology.load.LoweredConfiguration`.
+        `momlint.model.topology.configuration.LoweredConfiguration`.
         """
         context = self._context
         brokers = self._resolve_brokers(names, clusters)
@@ -109,7 +122,7 @@ class Resolver:
             return None
         links = Links(context, brokers, choices or {}, address_choices or {}, selectors or {})
         membership = ClusterMembership(brokers.declared, clusters)
-        self._resolve_links(brokers, links, membership)
+        self._resolve_links(brokers, links, membership, products)
         scenarios = Scenarios(context, brokers, links, membership)
         scenarios.resolve_groups()
         topics = TopicResolver(
@@ -165,7 +178,7 @@ class Resolver:
         resolve_product(context, topology, products, self._completing)
         reject_unchecked_forms(context, topology)
         topics.check_simulation(declared_topics, relays=protocol == "relay")
-        resolve_bridged(context, brokers, topology, self._completing if self.design and context.is_design else 0)
+        self._resolve_bridged(brokers, topology)
         filters = {topic.filter for topic in topology.topics}
         may_overlap = len(filters) < len(topology.topics) or any(has_wildcards(key, topology.syntax) for key in filters)
         if protocol == "relay":
@@ -214,14 +227,40 @@ class Resolver:
         brokers.resolve(self._completing)
         return brokers
 
-    def _resolve_links(self, brokers: BrokerResolver, links: Links, membership: ClusterMembership) -> None:
-        context = self._context
+    def _kind_lowering(self, brokers: BrokerResolver, links: Links, products: Collection[str]) -> KindLowering | None:
+        """Return the step that lets a product decide what some written links do, or None if no link needs it."""
+        written = [model for number, model in self._context.models if number < self._completing]
+        has_default = any(model.routing and model.routing.product in DEFAULT_KINDS for model in written)
+        if not (has_default or any(link.kind for model in written for link in model.links or ())):
+            return None
+        if self._linking is None:
+            self._context.incomplete.add("links")
+            return None
+        from momlint.model.topology.resolution.kind_lowering import KindLowering
+        from momlint.model.topology.resolution.kinds import KindCheck
+
+        check = KindCheck(self._context, self._completing, products)
+        return KindLowering(self._context, brokers, links, check, *self._linking)
+
+    def _resolve_links(
+        self, brokers: BrokerResolver, links: Links, membership: ClusterMembership, products: Collection[str]
+    ) -> None:
+        context, kinds = self._context, self._kind_lowering(brokers, links, products)
         if self._describes_configuration():
             from momlint.model.topology.resolution.designs import DesignResolver
 
-            self.design = DesignResolver(context, brokers, links, self._completing).resolve(membership)
-        else:
-            links.resolve(context.models)
+            self.design = DesignResolver(context, brokers, links, self._completing, kinds).resolve(membership)
+            return
+        links.resolve(context.models)
+        if kinds is not None:
+            kinds.replace_links()
+            self._product_guard, self.assumed = kinds.guard, kinds.assumed
+
+    def _resolve_bridged(self, brokers: BrokerResolver, topology: Topology) -> None:
+        context = self._context
+        resolve_bridged(context, brokers, topology, self._completing if self.design and context.is_design else 0)
+        if self._product_guard is not None:
+            topology.guard = (topology.guard or Guard()).over(self._product_guard)
 
     def _describes_configuration(self) -> bool:
         """Return whether the topology file states something that its broker configuration states too."""

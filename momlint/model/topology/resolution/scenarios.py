@@ -272,6 +272,8 @@ class Scenarios:
 
     def _resolve_connection(self, item: str, place: Place) -> _Failing | None:
         """Resolve the name of a connection. Its ``broker.`` prefix is optional if the rest is unique."""
+        if designed := self._links.names.by_designed_connection.get(item):
+            return _Failing(tuple(designed))
         connections = self._connections.get(item)
         if not connections:
             return None

@@ -15,6 +15,7 @@ from pydantic import (
 )
 
 from momlint.base.phrasing import reworded
+from momlint.model.facts.forwarding import KindName
 from momlint.model.topology.sections.forms import (
     LARGEST_NUMBER,
     by_direction_form,
@@ -237,6 +238,11 @@ class LinkEntry(Model):
     )
     assumed: Flag = Field(False, description="If true, the link is made at run time, so no config file needs it.")
 
+    kind: Annotated[KindName, Takes("route, gateway, leaf or identity")] | None = Field(
+        None,
+        description="Bridged topologies: the kind of connection. NATS has route (within a cluster), gateway (between "
+        "clusters) and leaf (the first end dials). Kafka has identity (MirrorMaker keeps the topic names).",
+    )
     connection: Id | None = Field(
         None, description="Bridged topologies: the connection that the link belongs to, for split horizon."
     )

@@ -15,6 +15,7 @@ ROUTED_KEYS: Final[dict[str, tuple[str, ...]]] = {
 #: Section → the keys of its entries that apply only to bridged topologies. The empty section is the top level.
 BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "links": (
+        "kind",
         "connection",
         "topics",
         "max_hops",

@@ -105,7 +105,8 @@ def _apply(override: _Link, links: Sequence[_Link]) -> None:
             _report_one_way(override)
             return
         link.entry = changed(link.entry)
-        if not override.directions <= covered:
+        # The order of the ends says which of them dials a leaf connection.
+        if not override.directions <= covered or (override.entry.kind == "leaf" and override.entry.between):
             _make_two_way(link, override)
         for key in sorted(keys):
             value = _directed_value(link, override, key) if key in _DIRECTED else getattr(override.entry, key)

@@ -61,7 +61,9 @@ _UNPROTECTED = MeantKey(
 _DURABLE_WORDS = "guaranteed reliable persistent"
 _ROWS = MeantKey("for_each", "repeat the entry with `for_each: sites.csv`, and use a column as `{site}`")
 _CLUSTERS = MeantKey(
-    "links", "write a cluster as one broker, or tag its members and link them with `[{tag: core}, {tag: core}]`"
+    "links",
+    "write a cluster as one broker, or tag its members and link them with `[{tag: core}, {tag: core}]`; the links of "
+    "a NATS cluster have `kind: route`",
 )
 _LABEL = MeantKey("tags", "keep it in a comment, or as a label in `tags`")
 _LABEL_WORDS = "owner team label role description comment note"
@@ -86,6 +88,7 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _DURABLE: _DURABLE_WORDS,
         _ROWS: _ROW_WORDS,
         MeantKey("id"): "name",
+        MeantKey("kind"): "type via",
         MeantKey("from"): "source src",
         MeantKey("to"): "target destination dest dst",
         MeantKey("cost"): "weight",

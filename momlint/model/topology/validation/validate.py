@@ -70,6 +70,8 @@ _ALONE_IN_DELIVERY: Final = (
     "suspect_after_ms",
     "dead_after_ms",
 )
+#: A link that has lost one of these keys would seem to cause loops.
+_AGAINST_LOOPS: Final = ("between", "from", "to", "kind", "topics", "max_hops", "deduplicated")
 _MAX_ROUNDS = 12
 #: Large sections whose entries are validated independently and may be null. Their models are cached on the nodes.
 _CACHED_SECTIONS: Final = (("failures", "recovery"), ("routing", "tables"))
@@ -381,8 +383,7 @@ class _Check:
         if len(path) > 2:
             if path[2] in ("id", "cost", "latency_ms", "availability"):
                 return path[:3]
-            # Without its direction, its filters or its hop limit, a link would seem to cause loops.
-            if is_extra and _meant(path[:3]) not in ("between", "from", "to", "topics", "max_hops", "deduplicated"):
+            if is_extra and _meant(path[:3]) not in _AGAINST_LOOPS:
                 return path
         self.checked.lost.add("links")
         return path[:2]

@@ -24,6 +24,7 @@ from momlint.model.topology.requirements.plain_clients import with_client_items
 from momlint.model.topology.validation.validate import ValidatedDocument, changed
 from momlint.readers.inputs.joining import DeploymentPart
 from momlint.readers.inputs.model import DocumentRef, Workspace
+from momlint.readers.inputs.topology_files.designed_links import link_design
 from momlint.readers.inputs.topology_files.designed_names import designed_names
 from momlint.readers.inputs.topology_files.facts import Facts, broker_entries, is_design, read_facts
 from momlint.readers.inputs.topology_files.manifest import settings_of
@@ -194,6 +195,12 @@ class Description:
         designed = {name for _, name, _ in broker_entries(self._documents)}
         names = designed.intersection((*part.names, *part.joined.parts, *servers_by_cluster(part.joined.clusters)))
         return names.union(node for node, host in part.joined.hosts.items() if host in designed and node in part.names)
+
+    def load(
+        self, joined: Lowered, documents: Sequence[ValidatedDocument], name: str, index: int, workloads: Collection[str]
+    ) -> LoadedTopology:
+        """Return the topology of one `Share`."""
+        return self.loader.with_configuration(joined, documents, name, index, workloads, link_design)
 
     def entry(self, index: int) -> LoadedTopology:
         """Return the document's own files and mistakes, as an entry without a topology."""

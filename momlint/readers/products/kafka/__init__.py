@@ -89,6 +89,7 @@ MIRRORMAKER = Product(
     launch=f"{__name__}.mirrors.launch:launch",
     images=r"(?:apache|bitnami|bitnamilegacy)/kafka",
     packaging=f"{__name__}.packaging:PACKAGING",
+    design=f"{__name__}.mirrors.designs:mirror_of",
     writer=f"{__name__}.mirrors.writer:MirrorMakerWriter",
     switches=(
         SuggestedEdit(

@@ -91,6 +91,7 @@ NATS = Product(
     packaging=f"{__name__}.packaging:PACKAGING",
     managed_resources=f"{__name__}.nack_managed:describe",
     unlinked_listeners=f"{__name__}.listeners:unlinked_listeners",
+    design=f"{__name__}.designs:servers_of",
     writer=f"{__name__}.writer:NatsWriter",
     start=_START,
     # A pattern that starts with a literal is much faster than one that starts with `^`.

@@ -225,6 +225,7 @@ class _Leaves:
                 connection=self.group(remote),
                 global_connection=True,
                 guarantees=frozenset({TLS} if leaf.tls else ()),
+                kind=None if leaf.is_hub else "leaf",
                 bridge=bridge,
                 assumes=assumes,
             )

@@ -296,7 +296,7 @@ class Meshes:
         )
 
     def _add(self, broker: BrokerBuilder, route: Route, *, is_route: bool) -> None:
-        handle = RouteHandle.add(broker, route)
+        handle = RouteHandle.add(broker, route._replace(kind="route" if is_route else "gateway"))
         if is_route:
             self.routes.append(handle)
         else:
@@ -338,7 +338,7 @@ def _may_have_gateway(broker: BrokerBuilder) -> bool:
     server = server_of(broker)
     if "gateway" in server.portless:
         return block_of(server.settings, "gateway").get("name") is not None
-    return server.settings.partial or server.settings.get("gateway") is not None
+    return server.gateway_at is not None or server.settings.partial or server.settings.get("gateway") is not None
 
 
 def _rejects(broker: BrokerBuilder, other: BrokerBuilder) -> bool:

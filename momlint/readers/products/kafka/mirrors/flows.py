@@ -200,6 +200,7 @@ class FlowReader(ABC):
             remote=End(self.broker.id, target),
             local=End(key=source),
             certain=None if renaming else (),
+            kind="identity" if self.policy(flow) in _IDENTITY else None,
             durability=self.durability(flow, target),
             guarantees=frozenset({TLS} if is_tls else ()),
             unmodelled="also synchronises consumer group offsets" if has_offsets else "",
@@ -332,6 +333,10 @@ class FlowReader(ABC):
             "MOM805", at, phrase("under-assumption", why=reason, assumed=assumed), help_, label="never used"
         )
 
+    def topic_list(self, value: Value, key: str) -> tuple[list[Token], list[Token]]:
+        """Return the exact filters of the setting `key`, and filters that enclose its unknown expressions."""
+        return read_topic_list(self.broker, value.items(), key)
+
     def filters(self, flow: str, add: str, place: At) -> list[Filter]:
         """Return a flow's filters, with the exclusions first."""
         internal = self.internal_topics(flow)
@@ -347,9 +352,9 @@ class FlowReader(ABC):
         guessed: list[Token] = []
         possible: list[Token] = []
         if (excluded := self.exclusions(flow)) is not None:
-            denied, guessed = read_topic_list(self.broker, excluded.items(), "topics.exclude")
+            denied, guessed = self.topic_list(excluded, "topics.exclude")
         if (topics := self.value(flow, "topics")) is not None:
-            included, possible = read_topic_list(self.broker, topics.items(), "topics")
+            included, possible = self.topic_list(topics, "topics")
         if _FORMERLY_INTERNAL[0] in internal:
             for topic in [*included]:
                 if any(covers(glob, topic.text) for glob in _FORMERLY_INTERNAL):

@@ -1,0 +1,272 @@
+"""Replaces the written links that have a ``kind`` with the links that the product's own files would give.
+
+For example, ``{between: [van, hub-1], kind: leaf}`` becomes a link in each direction, with the other servers of the
+hub's cluster as standbys. The product's linker decides that (see `momlint.model.network.designed`). Each resulting
+link keeps the place, the latency and the availability of the written one.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from momlint.base.phrasing import reason_of
+from momlint.findings import Draft, Place, Problem, RelatedDraft, Span
+from momlint.model.facts.choices import ChoiceCause
+from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.network.designed import DesignedLink, is_implied, link_number
+from momlint.model.network.protocols import translated
+from momlint.model.topology.guards import Guard
+from momlint.model.topology.resolution.bridged import with_valid_filters
+from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolution.kinds import KindCheck
+from momlint.model.topology.resolution.links import Links
+from momlint.model.topology.resolved import Link, LinkFilter
+from momlint.model.topology.syntaxes import Syntax
+from momlint.model.topology.validation.validate import changed, check_document
+
+if TYPE_CHECKING:
+    from momlint.model.network.lowering import Lowered
+    from momlint.model.network.model import Route
+    from momlint.model.topology.configuration import LinkDesign
+    from momlint.model.topology.model import LinkEntry
+
+#: Returns the file and the span of a place, and the aliases that lead to it.
+Locate: TypeAlias = Callable[[Place], tuple[str, Span, tuple[Span, ...]]]
+
+#: The keys with which a written link overrides what its product does.
+_OVERRIDES: Final = frozenset({"durable", "returns"})
+#: The advice in the terms of a design, for the reasons whose own advice names the settings of a product.
+_ADVICE: Final = {
+    "leaf-cycle": "leaf connections must form a tree: remove one, or list a standby hub under `alternatives`",
+    "supercluster-loop": "let the hub dial one of the clusters, or remove the gateways between them",
+    "leaf-keeps-subscriptions": "swap the ends of this link, because the first end dials and is the leaf node",
+    "shuffled-urls": "link the leaf node to its first hub only, and list the others under `alternatives`",
+    "two-hubs": "check that the first end of each leaf link is the leaf node",
+    "invalid-topic-prefix": "name the cluster with letters, digits, `.`, `_` and `-`",
+}
+
+
+@dataclass(slots=True)
+class LoweredLink:
+    """What a written link becomes. `links` have one direction each.
+
+    Several written links can be one connection. The one at the place `connection` then has all its `links`.
+    """
+
+    connection: Place
+    links: list[Link] = field(default_factory=list)
+
+
+class KindLowering:
+    """Lowers the links of one topology.
+
+    Afterwards, `guard` is the product's loop prevention, and `assumed` counts the links that need each condition.
+    """
+
+    def __init__(
+        self,
+        context: ResolutionContext,
+        brokers: BrokerResolver,
+        links: Links,
+        check: KindCheck,
+        link_design: LinkDesign,
+        locate: Locate,
+    ) -> None:
+        self._context = context
+        self._brokers = brokers
+        self._links = links
+        self._check = check
+        self._link_design = link_design
+        self._locate = locate
+        self.guard: Guard | None = None
+        #: The links that the product is lowering, by their `DesignedLink.number`.
+        self._written: Sequence[Link] = ()
+        self.assumed: Counter[str] = Counter()
+        self.has_mistakes = False
+
+    def replace_links(self) -> None:
+        """Lower the links of a topology that has no configuration files."""
+        links, entries = self._links, self._check.entries
+        written = links.take()
+        lowered = self.lower(written, is_compared=False)
+        indices: dict[Place, list[int]] = {}
+        for link in written:
+            if link.place in lowered:
+                indices[link.place] = [links.add(part, has_id=False) for part in lowered[link.place].links]
+            else:
+                links.add(link, has_id=bool(entries[link.place].id))
+        for link in written:
+            if link.place in lowered:
+                links.name(link, entries[link.place], indices[lowered[link.place].connection])
+
+    def lower(self, written: Sequence[Link], *, is_compared: bool) -> dict[Place, LoweredLink]:
+        """Return what each of the `written` links with a kind becomes. A link with a mistake becomes nothing.
+
+        If the result `is_compared` with deployed links, it omits what the design does not state: the short cuts for
+        paths of several links, the hop limits and the durability.
+        """
+        with_kind = [link for link in written if self._check.kind_of(link) is not None]
+        lowered = {link.place: LoweredLink(link.place) for link in with_kind}
+        by_product: dict[str, list[Link]] = {}
+        for link in _without_repeats(self._check.valid_links(with_kind), self._check.entries):
+            kind = self._check.kind_of(link)
+            assert kind is not None
+            by_product.setdefault(kind.product, []).append(link)
+        if sum(map(len, by_product.values())) < len(with_kind):
+            self._lose_links()
+        for product, links in by_product.items():
+            self._written = [with_valid_filters(self._context, self._syntax(product), link) for link in links]
+            designed = [self._designed(number, product) for number in range(len(links))]
+            network = self._link_design(product, designed, self._check.documents)
+            self._report(network.problems)
+            for route, link in self._links_of(network):
+                if not is_compared:
+                    self._add(route, link, lowered)
+                elif not route.is_shortcut:
+                    durable = self._check.entries[link.place].durable
+                    self._add(route, replace(link, max_hops=None, durable=durable), lowered)
+        return lowered
+
+    def _lose_links(self) -> None:
+        self.has_mistakes = True
+        self._context.incomplete.add("links")
+
+    def _syntax(self, product: str) -> Syntax:
+        """Return the syntax of the written filters."""
+        for number, model in self._context.models:
+            if model.routing is not None and "routing.syntax" in self._context.documents[number].order:
+                return model.routing.syntax
+        return FORWARDING[product].syntax
+
+    def _designed(self, number: int, product: str) -> DesignedLink:
+        link, brokers = self._written[number], self._brokers.declared
+        allowed, denied = [], []
+        for entry in link.filters or ():
+            text = translated(entry.filter, self._syntax(product), FORWARDING[product].syntax)
+            if entry.deny:
+                denied.append(text)
+            else:
+                allowed.append(text)
+        return DesignedLink(
+            number=number,
+            id=link.id,
+            kind=self._check.entries[link.place].kind,
+            tail=brokers[link.tail].id,
+            head=brokers[link.head].id,
+            one_way=link.one_way,
+            standbys=tuple(brokers[standby].id for standby in dict(link.alternatives).get(link.head, ())),
+            allowed=None if link.filters is None else tuple(allowed),
+            denied=tuple(denied),
+        )
+
+    def _links_of(self, lowered: Lowered) -> Iterator[tuple[Route, Link]]:
+        """Yield each route of a network with its link."""
+        name_of, index = lowered.network.peers.name_of, self._brokers.index
+        routes = {f"{name_of(link.owner)}.{link.route.id}": link.route for link in lowered.network.all_links()}
+        resolver = Links(self._context, self._brokers, lowered.choices, lowered.address_choices, lowered.selectors)
+        for entry in self._entries_of(lowered):
+            route = routes[entry.id]
+            written = self._written[link_number(route.at.span)]
+            own_entry = self._check.entries[written.place]
+            entry.durable = {"kept": True, "lost": False}.get(route.durability.state)
+            overrides = {key: getattr(own_entry, key) for key in own_entry.model_fields_set & _OVERRIDES}
+            stated = changed(entry, kind=route.kind, **overrides)
+            yield route, resolver.link_of(stated, written.place, index[entry.source], index[entry.target])
+
+    def _entries_of(self, lowered: Lowered) -> Iterator[LinkEntry]:
+        """Yield the links of a network's documents, and keep its loop prevention."""
+        for source in lowered.sources:
+            root = source.documents[0].root
+            assert root is not None
+            model = check_document(root, 0, included=True).model
+            assert model is not None
+            if model.routing is not None:
+                self.guard = guard_of(model.routing.guard)
+            yield from model.links or ()
+
+    def _add(self, route: Route, link: Link, lowered: Mapping[Place, LoweredLink]) -> None:
+        """Add the link of a route to its written link, in the terms of the design."""
+        written = self._written[link_number(route.at.span)]
+        parts = [written]
+        if not route.is_shortcut:
+            parts += (self._written[link_number(address.at.span)] for address in route.addresses())
+        for part in parts:
+            lowered[part.place].connection = written.place
+        if not is_implied(route.at):
+            link = _with_measures(link, parts)
+        choice = link.choice and link.choice._replace(causes=tuple(map(self._cause, link.choice.causes)))
+        link = replace(
+            link,
+            id=written.id if written.one_way else link.id,
+            filters=link.filters and tuple(_located(entry, written) for entry in link.filters),
+            choice=choice,
+            address_choices=tuple(pick._replace(cause=self._cause(pick.cause)) for pick in link.address_choices),
+        )
+        lowered[written.place].links.append(link)
+        self.assumed.update(route.assumes)
+
+    def _cause(self, cause: ChoiceCause) -> ChoiceCause:
+        location = cause.location and self._locate(self._place(cause.location[1]))[:2]
+        return cause._replace(location=location, advice=_ADVICE.get(reason_of(cause.reason), cause.advice))
+
+    def _place(self, span: Span) -> Place:
+        return self._written[link_number(span)].place
+
+    def _report(self, problems: Sequence[Problem]) -> None:
+        """Report the faults that the product has found, once for each written entry."""
+        reported = set()
+        for problem in problems:
+            place, reason = self._place(problem.span), reason_of(problem.message)
+            self._lose_links()
+            if (reason, self._context.origins.written(place)) in reported:
+                continue
+            reported.add((reason, self._context.origins.written(place)))
+            related = [RelatedDraft(self._place(other.span), other.message) for other in problem.related]
+            help_ = _ADVICE.get(reason, problem.help)
+            draft = Draft(problem.code, place, problem.message, help_, related=related, label=problem.label)
+            self._context.drafts.append(draft)
+
+
+def _without_repeats(links: Sequence[Link], entries: Mapping[Place, LinkEntry]) -> Iterator[Link]:
+    """Omit each link without an id that repeats the ends of another. It has a finding."""
+    seen: set[tuple[int, int]] = set()
+    for link in links:
+        ends = {(link.tail, link.head)} if link.one_way else {(link.tail, link.head), (link.head, link.tail)}
+        if entries[link.place].id or seen.isdisjoint(ends):
+            yield link
+        seen |= ends
+
+
+def _located(entry: LinkFilter, written: Link) -> LinkFilter:
+    """Move a lowered filter to the written one. The directions of a two-way link share the whole list."""
+    if written.filters is None:
+        return entry._replace(place=written.place)
+    if not written.one_way:
+        return entry._replace(place=written.place.below("topics"))
+    for own in written.filters:
+        if (own.filter, own.deny) == (entry.filter, entry.deny):
+            return entry._replace(place=own.place)
+    return entry._replace(place=written.place if entry.deny else written.place.below("topics"))
+
+
+def _with_measures(link: Link, written: Sequence[Link]) -> Link:
+    """Give a one-way link the worst latency and availability of the `written` links that it stands for."""
+    latencies = []
+    for part in written:
+        back = part.latency_ms if part.latency_ms_back is None else part.latency_ms_back
+        if link.tail == part.tail or link.head == part.head:
+            latencies.append(part.latency_ms)
+        elif link.tail == part.head or link.head == part.tail:
+            latencies.append(back)
+        else:
+            latencies += part.latency_ms, back
+    return replace(
+        link,
+        latency_ms=max(latencies),
+        has_latency=all(part.has_latency for part in written),
+        availability=min((part.availability for part in written if part.availability is not None), default=None),
+    )

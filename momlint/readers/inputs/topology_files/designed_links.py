@@ -1,0 +1,34 @@
+"""Links the designed links of a product with the code that links its configuration files."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from momlint.base.loading import load
+from momlint.model.facts.forwarding import LINK_READERS
+from momlint.model.network.linking import link
+from momlint.model.network.lowering import Lowered, lower
+from momlint.model.network.peers import PeerKey, Resolution
+from momlint.readers.inputs.topology_files.manifest import settings_of
+from momlint.readers.products.registry import PRODUCTS
+
+if TYPE_CHECKING:
+    from momlint.model.network.designed import DesignedLink
+    from momlint.model.topology.validation.validate import ValidatedDocument
+
+
+def link_design(product: str, links: Sequence[DesignedLink], documents: Sequence[ValidatedDocument]) -> Lowered:
+    """Return the network of the `links`, under the requirements of the `documents`."""
+    reader = PRODUCTS[LINK_READERS.get(product, product)]
+    brokers = [builder.build(reader.family, comments=()) for builder in load(reader.design)(links)]
+    # The id of a designed broker is also its name and its host.
+    resolutions: dict[PeerKey, Resolution] = {}
+    for broker in brokers:
+        for address in broker.addresses():
+            resolutions[broker.id, address.host, address.port] = Resolution("found", (address.host,))
+    names = {broker.id: broker.id for broker in brokers}
+    settings = settings_of(documents, others=(), prefixes={})
+    # The lowered documents must state the product's own loop prevention.
+    settings = settings._replace(routing=frozenset())
+    return lower(link(brokers, resolutions, names, settings), in_manifest=True)
