@@ -57,7 +57,8 @@ def _idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: boo
         if model.queues and not may_have_files:
             yield Place(number, ("queues",), "key"), phrase("needs-configuration")
         for index, link in context.indexed(number, ("links",), model.links or ()):
-            if link.returns is not None and not (link.alternatives or may_have_files or "links" in context.incomplete):
+            may_move = link.alternatives or link.kind or may_have_files or "links" in context.incomplete
+            if link.returns is not None and not may_move:
                 yield Place(number, ("links", index, "returns"), "key"), phrase("needs-alternatives")
         if model.simulation is not None:
             yield Place(number, ("simulation",), "key"), phrase("bridges-are-not-simulated")
