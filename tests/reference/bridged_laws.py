@@ -196,6 +196,9 @@ def size(document, seed, report):
     before, after = (
         {f"{finding.code} {finding.severity.value}" for finding in answer.findings} for answer in (plain, reduced)
     )
+    # A search shows one cycle among those that share a broker, so a loop may hide a guarded cycle beside it.
+    if "MOM801 error" in before & after:
+        before, after = before - {"MOM802 note"}, after - {"MOM802 note"}
     lines = [f"the reductions remove {name}" for name in sorted(before - after)]
     lines += [f"the reductions add {name}" for name in sorted(after - before)]
     states = zip(entry_states(document, plain).values(), entry_states(document, reduced).values(), strict=True)

@@ -169,3 +169,24 @@ def test_a_certificate_does_not_claim_the_budget() -> None:
     write({"topology.yaml": STANDBY.replace("BUDGET", "7")})
     run("check", "topology.yaml", "--certificate", "proof.jsonl")
     assert "not covered: `max_latency_ms`" in run("verify", "proof.jsonl")[1]
+
+
+@pytest.mark.parametrize(("budget", "times"), [(32, []), (31, ["32"])])
+def test_a_budget_holds_for_the_slowest_pick_of_a_message_whose_copies_race(budget: int, times: list[str]) -> None:
+    """The plant sends over the slow or the fast link, and ``b`` passes on only the first of its two copies."""
+    text = f"""\
+momlint: 1
+brokers: [plant, a, b, relay, cloud]
+routing: {{protocol: relay, guard: {{hops: 4}}}}
+links:
+  - {{id: slow, from: plant, to: a, latency_ms: 20, choice: {{group: uplink}}}}
+  - {{id: fast, from: plant, to: a, latency_ms: 1, choice: {{group: uplink}}}}
+  - {{from: a, to: b, latency_ms: 2, deduplicated: true}}
+  - {{from: a, to: relay, latency_ms: 3}}
+  - {{from: relay, to: b, latency_ms: 3, deduplicated: true}}
+  - {{from: b, to: cloud, latency_ms: 10}}
+  - {{from: b, to: relay, latency_ms: 1, max_hops: 3, deduplicated: true}}
+topics:
+  sales: {{publishers: [plant], subscribers: [cloud], max_latency_ms: {budget}}}
+"""
+    assert overruns(text) == ["MOM802", *times]

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property, partial
+from itertools import product
+from math import prod
 
 from momlint.analysers.bridged.choices.certainty import Certainty, meets_fork
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -19,6 +21,9 @@ from momlint.analysers.bridged.search.earliest import TimedCopy, first_arrivals,
 from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.analysers.bridged.search.topic_class import TopicClass
 
+#: The most combinations of picks for one topic class.
+_MAX_PICKS = 256
+
 
 class RouteTimes:
     """The latencies from the senders of `arrivals` to some targets. `latencies` raises `TooLarge`."""
@@ -27,6 +32,7 @@ class RouteTimes:
         self, relay: Relay, topic_class: TopicClass, arrivals: Arrivals, targets: Mapping[int, Sequence[Spot]]
     ) -> None:
         self._relay, self._arrivals, self._targets = relay, arrivals, targets
+        self._topic_class = topic_class
         self.has_fork = meets_fork(relay, topic_class)
         self._latest_runs: dict[int, list[dict[Spot, TimedCopy]]] = {}
         self._targets_at: dict[Spot, list[int]] = defaultdict(list)
@@ -34,29 +40,22 @@ class RouteTimes:
             for spot in spots:
                 self._targets_at[spot].append(target)
 
-    @property
-    def is_measurable(self) -> bool:
-        """Return False if both a fork and a race between copies affect the class."""
-        return not (self.has_fork and self._arrivals.has_race)
-
     def latencies(self) -> Iterator[tuple[Time, int, int]]:
         """Yield each route that is certain to deliver once, as a latency, a target and a set of origins."""
-        if not self.is_measurable:
-            raise TooLarge
-        if self.has_fork:
-            return self._through_forks()
-        return self._through_races() if self._arrivals.has_race else self._without_choices()
+        if self._arrivals.has_race:
+            return self._through_races()
+        return self._through_forks() if self.has_fork else self._without_choices()
 
     def path(self, origin: int, target: int) -> Path | None:
         """Return the path that decides the latency of a route, or None if that is unknown or may not exist."""
-        if not self.has_fork:
+        if self._arrivals.has_race or not self.has_fork:
             try:
                 copy = self._deciding_copy(origin, target)
             except TooLarge:
                 return None
             return None if copy is None else copy.path
         state = self._arrivals.senders.index(origin)
-        if not (self.is_measurable and self._certainty.reached(state) >> target & 1):
+        if not self._certainty.reached(state) >> target & 1:
             return None
         return next(self._certainty.paths(state, target))
 
@@ -83,8 +82,7 @@ class RouteTimes:
     def _deciding_copy(self, origin: int, target: int) -> TimedCopy | None:
         """Return the earliest copy in the slowest run, or None if a run has no copy."""
         if origin not in self._latest_runs:
-            orders = self._arrivals.orders_from(origin)
-            self._latest_runs = {origin: timed_runs(self._relay, orders, drops=self._arrivals.has_race)}
+            self._latest_runs = {origin: self._runs_from(origin)}
         earliest = []
         for run in self._latest_runs[origin]:
             copies = [run[spot] for spot in self._targets[target] if spot in run]
@@ -93,8 +91,38 @@ class RouteTimes:
             earliest.append(min(copies))
         return max(earliest)
 
+    def _runs_from(self, origin: int) -> list[dict[Spot, TimedCopy]]:
+        """Return the runs of a message under each combination of picks. Raises `TooLarge`.
+
+        Each broker picks once, which is exact only while a broker with a fork forwards one copy at most.
+        """
+        relay, orders = self._relay, self._arrivals.orders_from(origin)
+        steps = [step for outgoing in self._topic_class.steps.values() for step in outgoing] if self.has_fork else []
+        if any(step.unless for step in steps):
+            raise TooLarge  # `once` makes a further link depend on a pick.
+        forking = {relay.arcs[step.arc].tail for step in steps if step.arc in relay.forks.of_arc}
+        runs = []
+        for unpicked in unpicked_arcs(relay, self._topic_class):
+            runs += timed_runs(relay, orders, drops=self._arrivals.has_race, unpicked=unpicked, forking=forking)
+        return runs
+
     @cached_property
     def _certainty(self) -> Certainty:
         search = self._arrivals.search
         goals = [bit_set(self._targets_at.get(copy.spot, ())) for copy in search.copies]
         return Certainty(self._relay, search.graph, goals, partial(arc_time, self._relay))
+
+
+def unpicked_arcs(relay: Relay, topic_class: TopicClass) -> list[frozenset[int]]:
+    """Return the arcs that each combination of picks leaves out. Raises `TooLarge`."""
+    of_arc = relay.forks.of_arc if relay.has_choices else {}
+    steps = (step for outgoing in topic_class.steps.values() for step in outgoing)
+    forks = dict.fromkeys(of_arc[step.arc] for step in steps if step.arc in of_arc)
+    outcomes = []
+    for fork in forks:
+        arcs = frozenset(arc for alternative in fork.alternatives for arc in alternative)
+        picks = (*fork.alternatives, ()) if fork.optional else fork.alternatives
+        outcomes.append([arcs.difference(picked) for picked in picks])
+    if prod(map(len, outcomes)) > _MAX_PICKS:
+        raise TooLarge
+    return [frozenset[int]().union(*combination) for combination in product(*outcomes)]

@@ -10,10 +10,8 @@ A set of publishers is an integer with one bit per broker. A subscriber is its p
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
-from math import prod
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.choices.timing import unpicked_arcs
 from momlint.analysers.bridged.model.delays import Time, arc_time
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.search.arrivals import members_of
@@ -22,9 +20,6 @@ from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.races import meets_deduplication
 from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.base.components import strong_components
-
-#: The most combinations of picks for one topic class.
-_MAX_PICKS = 256
 
 
 def may_keep_long_copy(relay: Relay, followed: Followed, max_hops: int, *, has_time_limit: bool) -> bool:
@@ -63,7 +58,7 @@ def long_copies(
     publishers = 0
     for origins in routes.values():
         publishers |= origins
-    all_picks = _unpicked_arcs(relay, followed)
+    all_picks = unpicked_arcs(relay, followed.found)
     ties: Ties = "fewest" if time_limit is None else "most"
     for source in members_of(publishers):
         waiting = [number for number, origins in routes.items() if origins >> source & 1]
@@ -90,18 +85,3 @@ def _long_path(
     timely = [copy for copy in copies if time_limit is None or copy.time <= time_limit]
     hops = (sum(relay.is_hop(relay.arcs[step.arc]) for step in copy.path) for copy in timely)
     return min(timely).path if timely and min(hops) > max_hops else ()
-
-
-def _unpicked_arcs(relay: Relay, followed: Followed) -> list[frozenset[int]]:
-    """Return the arcs that each combination of picks leaves out. Raises `TooLarge`."""
-    of_arc = relay.forks.of_arc if relay.has_choices else {}
-    steps = (step for outgoing in followed.found.steps.values() for step in outgoing)
-    forks = dict.fromkeys(of_arc[step.arc] for step in steps if step.arc in of_arc)
-    outcomes = []
-    for fork in forks:
-        arcs = frozenset(arc for alternative in fork.alternatives for arc in alternative)
-        picks = (*fork.alternatives, ()) if fork.optional else fork.alternatives
-        outcomes.append([arcs.difference(picked) for picked in picks])
-    if prod(map(len, outcomes)) > _MAX_PICKS:
-        raise TooLarge
-    return [frozenset[int]().union(*combination) for combination in product(*outcomes)]

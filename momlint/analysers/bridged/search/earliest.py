@@ -8,8 +8,8 @@ A set of origins is an integer with one bit per broker. See `orders` for nodes a
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Container, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Collection, Container, Iterator
 from heapq import heappop, heappush
 from itertools import count
 from typing import Literal, NamedTuple, TypeAlias
@@ -69,17 +69,21 @@ def timed_runs(
     ties: Ties = "any",
     has_race: bool = True,
     unpicked: Container[int] = (),
+    forking: Collection[int] = (),
 ) -> list[dict[Spot, TimedCopy]]:
     """Return the earliest copy of one message at each spot. Raises `TooLarge`.
 
     With `drops`, brokers drop later copies. Each way to break the ties between copies then has its own result. If the
     message has no race, that holds only for the ties that `ties` does not settle. No copy crosses the `unpicked` arcs.
+    A run in which one of the `forking` brokers forwards two copies is too large, because they may pick differently.
     """
     results = []
     cases = [frozenset[int]()]
     known = set(cases)
     for losers in cases:
         run = _Run(relay, orders, losers, ties, unpicked, drops=drops)
+        if any(run.forwarded[broker] > 1 for broker in forking):
+            raise TooLarge
         if run.is_possible:
             results.append(run.earliest)
         for node in sorted({*(run.tied if has_race else ()), *run.overtaken}):
@@ -101,6 +105,8 @@ class _Run:
         self.earliest: dict[Spot, TimedCopy] = {}
         #: The accepted nodes that could have lost a tie to a copy with more hops, because a link takes no time.
         self.overtaken: set[int] = set()
+        #: The number of accepted copies that each broker may send on.
+        self.forwarded: Counter[int] = Counter()
         self._weight, self._unpicked = _WEIGHT_OF_HOP[ties], unpicked
         self._relay, self._orders, self._losers, self._drops = relay, orders, losers, drops
         #: The sender of each accepted node.
@@ -138,8 +144,13 @@ class _Run:
                 self._note_longer_copy(
                     node, sender, time, is_longer=weight < weights.get(orders.stations[node], weight)
                 )
-            if node in self._senders or (self._drops and not self._accept(node, sender, time)):
+            broker, may_send = orders.spots[node][0], bool(orders.graph.junctions[node].moves)
+            if node in self._senders:
+                self.forwarded[broker] += may_send and not orders.nodes[node].is_droppable
                 continue
+            if self._drops and not self._accept(node, sender, time):
+                continue
+            self.forwarded[broker] += may_send
             self._senders[node] = sender
             weights.setdefault(orders.stations[node], weight)
             self.earliest.setdefault(orders.spots[node], TimedCopy(time, path))
