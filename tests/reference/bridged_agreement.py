@@ -118,8 +118,8 @@ def _export(document, seed, report):
     if not (has_fault or report.verdict.status == "proved") or any(reference.normal.unserved_subscriptions()):
         return None
     code, script = run("render", FILE, "--to", "smt2")
-    # Without deduplication, the export finds further loops and duplicates. Its header says so.
-    if code != 0 or re.search(r"^; Omitted.*deduplicated", script, re.MULTILINE):
+    # Without deduplication, the export finds further loops and duplicates. It also has each link at its first address.
+    if code != 0 or re.search(r"^; Omitted.*(deduplicated|stay at a standby)", script, re.MULTILINE):
         return None
     context = z3.Context()
     answers = z3.Z3_eval_smtlib2_string(context.ref(), f"(set-option :rlimit 5000000)\n{script}").splitlines()[1::2]

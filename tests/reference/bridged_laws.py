@@ -196,9 +196,13 @@ def size(document, seed, report):
     before, after = (
         {f"{finding.code} {finding.severity.value}" for finding in answer.findings} for answer in (plain, reduced)
     )
-    # A search shows one cycle among those that share a broker, so a loop may hide a guarded cycle beside it.
-    if "MOM801 error" in before & after:
-        before, after = before - {"MOM802 note"}, after - {"MOM802 note"}
+    # A search shows one example of the cycles that share a broker, and of the topics that a route loses.
+    hidden = set()
+    if "MOM801 error" in before & after or any("counter" in link for link in document["links"]):
+        hidden.add("MOM802 note")
+    if "MOM803 error" in before & after:
+        hidden.add("MOM803 warning")
+    before, after = before - hidden, after - hidden
     lines = [f"the reductions remove {name}" for name in sorted(before - after)]
     lines += [f"the reductions add {name}" for name in sorted(after - before)]
     states = zip(entry_states(document, plain).values(), entry_states(document, reduced).values(), strict=True)

@@ -19,6 +19,7 @@ def with_omissions(
 ) -> str:
     """Add a comment to a model's heading that lists the declared keys which are not `covered`."""
     topics, tolerate = topology.topics, topology.tolerate
+    choices = [choice for link in topology.links for choice in link.address_choices]
     declared = {
         "delivery of topics": bool(topics),
         "max_hops": any(topic.max_hops is not None for topic in topics),
@@ -26,6 +27,8 @@ def with_omissions(
         "durable": any(topic.durable for topic in topics),
         "tolerate": tolerate is not None and (tolerate.has_failures or tolerate.restarts or tolerate.domain_counts),
         "deduplicated": any(link.deduplicated for link in topology.links),
+        "addresses that are picked at run time": any(not choice.follows_failure for choice in choices),
+        "links that stay at a standby": any(choice.follows_failure for choice in choices),
         "takeover": bool(topology.takeover),
         "uplinks": needs_each_uplink(topology),
         "equally short paths": has_ties,

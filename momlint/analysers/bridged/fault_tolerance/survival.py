@@ -269,8 +269,10 @@ class Survival:
     def _interrupted(self, scenario: Scenario, undelivered: _Routes) -> _Routes:
         """Return the undelivered routes of a failure, without those that were broken before their ends moved."""
         broken_keys = {key for key, _ in self.normal.undelivered}
-        if not (undelivered and broken_keys and scenario.moved.has_takeover):
+        if not (undelivered and broken_keys):
             return undelivered
+        if not scenario.moved.has_takeover:
+            return self._without_broken_subscriptions(undelivered)
         # For these requirements, `working` has the publishers that each subscriber had, with both at their new brokers.
         working: dict[str, dict[object, int]] = {}
         for requirement in self.requirements:
@@ -290,6 +292,18 @@ class Survival:
             if new:
                 interrupted[key, subscriber] = new
         return interrupted
+
+    def _without_broken_subscriptions(self, undelivered: _Routes) -> _Routes:
+        """Remove the publishers of which a subscription already misses another topic in normal operation."""
+        broken: dict[tuple[str, Subscriber], int] = defaultdict(int)
+        for (key, subscriber), publishers in self.normal.undelivered.items():
+            if key in self._by_key and self._by_key[key].subscription is not None:
+                broken[self._by_key[key].label, subscriber] |= publishers
+        remaining = {}
+        for (key, subscriber), publishers in undelivered.items():
+            if new := publishers & ~broken.get((self._by_key[key].label, subscriber), 0):
+                remaining[key, subscriber] = new
+        return remaining
 
     def _forbidden_takeovers(self, scenario: Scenario) -> Iterator[Draft]:
         """Yield MOM819 for each publisher that ``takeover`` moves to a forbidden broker."""

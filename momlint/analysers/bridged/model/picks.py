@@ -112,7 +112,9 @@ def _choice_at(relay: Relay, link: Link, broker: int, *, at_head: bool) -> Addre
 def picks_of(relay: Relay, arc: Arc) -> Iterator[Pick]:
     """Yield the picks that put an arc where it is."""
     link = relay.topology.links[arc.link]
-    for picked, other, at_head in ((arc.head, arc.tail, True), (arc.tail, arc.head, False)):
+    # The two directions of a link have the same number, so the ends of an arc show which one it is.
+    is_forward = arc.tail in preferred(relay, link, link.tail, {}) and arc.head in preferred(relay, link, link.head, {})
+    for picked, other, at_head in ((arc.head, arc.tail, is_forward), (arc.tail, arc.head, not is_forward)):
         choice = _choice_at(relay, link, picked, at_head=at_head)
         if choice and not (choice.follows_failure and relay.names[picked] == choice.brokers[0]):
             yield Pick(choice, relay.names[other], relay.names[picked])
