@@ -2,13 +2,12 @@
 
 One peer is the example broker of Apache Qpid Proton. It treats every address as a queue, as ActiveMQ does by default,
 so momlint reads an ActiveMQ file in its place. The other peer is ActiveMQ itself. Debian builds it without the AMQP
-transport, so it runs only if ``MOMLINT_TEST_ACTIVEMQ_AMQP`` holds the class path of `activemq-amqp` and Proton-J.
+transport, so that comes from the set of jars `activemq-amqp`.
 """
 
 from __future__ import annotations
 
 import json
-import os
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -25,6 +24,7 @@ from tests.brokers import activemq
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit
 from tests.readers.products.rabbitmq.definitions import binding, exchange, queue, shovel
+from tests.support.jars import class_path
 from tests.support.ports import free_ports
 from tests.support.timing import stretched
 from tests.tools.flow.traced import traced
@@ -62,8 +62,7 @@ def peer(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         with running(command, {"peer": ""}, {"peer": port}, folder):
             yield Peer("proton", port, config)
         return
-    libraries = os.environ.get("MOMLINT_TEST_ACTIVEMQ_AMQP") or pytest.skip("ActiveMQ has no AMQP transport")
-    with activemq.driver(folder, libraries=libraries) as driver:
+    with activemq.driver(folder, libraries=class_path("activemq-amqp")) as driver:
         driver.start("peer", config.replace("//peer:5672", f"//127.0.0.1:{port}"))
         yield Peer("activemq", port, config)
 

@@ -1,10 +1,13 @@
 """Compares the predicted paths through auto links and link routes with a real Qpid Dispatch router.
 
-Debian does not package the router, so the test is skipped unless ``qdrouterd`` and Qpid Proton are installed.
+Neither Debian nor conda-forge packages the router, so CI cannot run this test. It is skipped without ``qdrouterd`` and
+Qpid Proton, or fails with ``MOMLINT_TEST_QPID=1``.
 """
 
 from __future__ import annotations
 
+import importlib
+import os
 import random
 import shutil
 from collections import Counter, defaultdict
@@ -23,9 +26,12 @@ from tests.readers.products.qpid.routers import section
 from tests.support.ports import free_ports
 from tests.tools.flow.traced import traced
 
-proton = pytest.importorskip("proton")
-handlers, reactor = pytest.importorskip("proton.handlers"), pytest.importorskip("proton.reactor")
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("qdrouterd"), reason="qdrouterd is not installed")]
+if os.environ.get("MOMLINT_TEST_QPID") != "1":
+    if shutil.which("qdrouterd") is None:
+        pytest.skip("qdrouterd is not installed", allow_module_level=True)
+    pytest.importorskip("proton")
+proton, handlers, reactor = map(importlib.import_module, ["proton", "proton.handlers", "proton.reactor"])
+pytestmark = pytest.mark.slow
 
 ADDRESSES = ["a", "a.b"]
 PATTERNS = [("prefix", "a"), ("prefix", "a/b"), ("pattern", "*.b"), ("pattern", "a.*"), ("pattern", "#.b")]
