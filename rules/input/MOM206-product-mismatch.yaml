@@ -10,7 +10,7 @@ verdict:
 why: >-
   A proof holds only for brokers that forward as the topology says. Mosquitto, NATS and RabbitMQ relay messages and
   compute no routes. Qpid and Zenoh route them. NATS also closes any leaf connection that completes a cycle, whatever
-  its filters are. A contradiction in a broker's `kind` is a warning, but it withholds the proof too.
+  its filters are. A Qpid network has at most 128 interior routers. A contradiction in a broker's `kind` is a warning, but it withholds the proof too.
 remedy: >-
   Name the product in `routing.product`, and omit `routing.protocol`. For NATS, remove links until they form a tree.
 mend: >-

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 import os
+import random
 import subprocess
 import sys
 
 import pytest
 
 import momlint
+from momlint.model.topology.covering import TopicIndex, covers
 from tests.analysers.routed.uplinks.designs import random_design
 from tests.brokers.edits.namespaces import outer_namespace
 from tests.brokers.processes import program
@@ -25,10 +28,14 @@ def proved(design, **routing):
     return {entry.topic for entry in report.verdict.requirements if entry.state is momlint.State.HOLDS}
 
 
+def imported_zenoh():
+    is_required = os.environ.get("MOMLINT_TEST_BROKERS") == "1"
+    return importlib.import_module("zenoh") if is_required else pytest.importorskip("zenoh")
+
+
 def observed(designs, proofs):
     """Return the topics of each design that real routers lose or deliver late."""
-    if os.environ.get("MOMLINT_TEST_BROKERS") != "1":
-        pytest.importorskip("zenoh")
+    imported_zenoh()
     script = '"$0" link set lo up && exec "$1" -m tests.brokers.zenoh_network'
     done = subprocess.run(
         [*outer_namespace(), "sh", "-c", script, program("ip"), sys.executable],
@@ -67,3 +74,21 @@ def test_no_proved_route_is_lost_or_late(first):
         needing_each_uplink += len(proved(design, uplinks="best") & faults.keys())
     print(f"{sum(map(len, proofs))} routes proved; {needing_each_uplink} false proofs with `uplinks: best`")
     assert any(proofs)
+
+
+def random_key(draw):
+    levels = draw.choices(["a", "b", "ab", "@a", "*", "**", "a$*", "$*b", "a$*b", "$*a$*"], k=draw.randint(1, 4))
+    return "/".join(levels)
+
+
+def test_key_expressions_match_as_in_zenoh():
+    zenoh = imported_zenoh()
+    draw = random.Random(0)
+    for _ in range(examples(2000)):
+        keys = [random_key(draw) for _ in range(8)]
+        real = {key: zenoh.KeyExpr.autocanonize(key) for key in keys}
+        index = TopicIndex(keys, "zenoh")
+        for key in keys:
+            assert index.overlapping(key) == [other for other in keys if real[key].intersects(real[other])], key
+            for other in keys:
+                assert covers(key, other, "zenoh") == real[key].includes(real[other]), (key, other)

@@ -62,6 +62,13 @@ def states(report):
     return [entry[:2] for entry in verdict.properties], [(entry.topic, entry.state) for entry in verdict.requirements]
 
 
+def states_with(report, code):
+    """A reported input error leaves a requirement unchecked, whereas a hidden one puts it in doubt."""
+    properties, requirements = states(report)
+    alike = {State.DOUBTED: State.UNCHECKED} if RULES[code].family == "input" else {}
+    return properties, [(topic, alike.get(state, state)) for topic, state in requirements]
+
+
 def ignore_option(code, files, findings):
     return {"ignore": [code]}
 
@@ -117,7 +124,7 @@ def test_hiding_a_finding_changes_no_state(code, files, tmp_path, monkeypatch):
         if findings[0].meaning.is_acceptable:
             assert (shown.verdict.status, hidden.verdict.status) == (Status.FAILED, Status.PROVED), hide.__name__
             continue
-        assert states(hidden) == states(shown), hide.__name__
+        assert states_with(hidden, code) == states_with(shown, code), hide.__name__
         if RULES[code].meaning(findings[0].reason).affects_verdict and shown.verdict.status is not Status.PROVED:
             assert hidden.verdict.status is not Status.PROVED, hide.__name__
 

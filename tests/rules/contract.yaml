@@ -25,6 +25,7 @@ MOM305: W detour
 MOM306: W latent-fault
 MOM307: W tie-loses-message
 MOM308: E unsafe-uplink
+MOM309: E competing-subscribers
 MOM401: E scenario-clash
 MOM402: E failure-without-scenario
 MOM403: E route-uses-failed-element

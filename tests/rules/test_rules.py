@@ -30,8 +30,8 @@ CHECKS = {
     DELIVERY: "momlint.analysers.sites.checks",
 }
 #: Rules that no single file triggers. tests/analysers covers MOM901 and MOM902, and tests/readers/products covers
-#: MOM802.
-WITHOUT_FIXTURE = {"MOM504", "MOM507", "MOM802", "MOM836", "MOM855", "MOM856", "MOM901", "MOM902"}
+#: MOM309 and MOM802.
+WITHOUT_FIXTURE = {"MOM309", "MOM504", "MOM507", "MOM802", "MOM836", "MOM855", "MOM856", "MOM901", "MOM902"}
 CASES = sorted(path for path in HERE.glob("MOM*/*") if path.suffix in (".yaml", ".conf", ".json"))
 #: Most small topologies have a single point of failure, so MOM501 is enabled only for the fixtures of these rules.
 OFTEN = {"MOM501": {"MOM501", "MOM502"}}

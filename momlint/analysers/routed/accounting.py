@@ -15,15 +15,18 @@ from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.overlay.ragged import without
 from momlint.analysers.routed.query_runner import UndecidedScope
 from momlint.base.phrasing import phrase
+from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.topology.syntaxes import has_wildcards
 from momlint.model.topology.uplinks import topics_with_several_uplinks
 
 if TYPE_CHECKING:
     from momlint.analysers.ledger import Ledger
     from momlint.analysers.routed.diagnosis.context import CheckContext
     from momlint.findings import Draft
+    from momlint.model.topology.resolved import Topology
 
 #: The rules whose findings name every topic that violates them.
-_NAMING_TOPICS: Final = frozenset({"MOM301", "MOM308", "MOM502", "MOM601", "MOM602"})
+_NAMING_TOPICS: Final = frozenset({"MOM301", "MOM308", "MOM309", "MOM502", "MOM601", "MOM602"})
 #: The rule that reports each kind of faulty route, without and with recovery tables. The default is MOM303.
 _RULE_OF_CAUSE: Final = {"loop": "MOM302", "not-neighbour": "MOM304"}
 _RULE_IN_RECOVERY: Final = {**_RULE_OF_CAUSE, "failed-hop": "MOM403", "missing": "MOM405"}
@@ -39,6 +42,8 @@ def record_findings(ledger: Ledger, drafts: Iterable[Draft]) -> None:
             ledger.leave_unchecked("its delivery depends on a tie", draft.affected.topics)
         elif draft.code == "MOM308" and draft.warned and draft.affected is not None:
             ledger.leave_unchecked("it depends on a tie between hubs", draft.affected.topics)
+        elif draft.code == "MOM309" and draft.warned and draft.affected is not None:
+            ledger.leave_unchecked("its subscribers may compete for each message", draft.affected.topics)
         elif draft.code in _NAMING_TOPICS and draft.affected is not None:
             ledger.violate(draft.code, draft.affected.topics)
 
@@ -51,6 +56,7 @@ def needed_rules(context: CheckContext) -> list[str]:
         "MOM301": has_colours,
         "MOM307": context.ties_may_lose,
         "MOM308": context.needs_each_uplink,
+        "MOM309": bool(topology.distributions),
         "MOM402": topology.needs_all_colours and (has_tolerance or context.rows_are_recovery),
         "MOM502": has_tolerance or (has_colours and context.keeps),
         "MOM503": has_tolerance or has_colours,
@@ -81,13 +87,32 @@ def record_skipped(ledger: Ledger, context: CheckContext, selects: Callable[[str
 
 
 def assumed_routing(context: CheckContext) -> list[str]:
-    """Return what a proof assumes about the brokers' choice of paths, because no product vouches for it."""
+    """Return what a proof assumes about the way in which the brokers forward messages."""
     topology = context.topology
     conditions = []
     if topology.protocol == "shortest-path" and topology.product is None and not context.rows_are_recovery:
         conditions.append("computed-routes")
     if topology.uplinks == "best" and topics_with_several_uplinks(topology):
         conditions.append("best-uplink")
+    return conditions + _assumed_of_product(topology)
+
+
+def _assumed_of_product(topology: Topology) -> list[str]:
+    """Return what a proof assumes about the settings and the clients of the topology's product."""
+    if topology.product is None:
+        return []
+    forwarding, syntax = FORWARDING[topology.product], topology.key_syntax
+    required = [topic for topic in topology.topics if topic.publishers and topic.subscribers]
+    conditions = []
+    if forwarding.has_peers:
+        conditions.append("no-peers")
+    if not forwarding.has_wildcard_subscriptions and any(has_wildcards(topic.filter, syntax) for topic in required):
+        conditions.append("each-address")
+    if not forwarding.multicasts:
+        from momlint.analysers.routed.competition import assumes_multicast
+
+        if assumes_multicast(topology):
+            conditions.append("multicast")
     return conditions
 
 

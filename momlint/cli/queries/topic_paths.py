@@ -12,6 +12,7 @@ from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.walk_ends import end_of, have_failed, served_ends
 from momlint.base.phrasing import arrow, counted
 from momlint.cli import exits, topologies
+from momlint.cli.queries.distribution import distribution_answer
 from momlint.cli.queries.routed_failures import selected_scenario
 from momlint.cli.queries.uplinks import UplinkQueries
 from momlint.model.topology.covering import covers
@@ -35,7 +36,7 @@ class _Result(NamedTuple):
 
 def subscribers_of(topology: Topology, topic: str) -> list[int]:
     """Return the brokers that subscribe to a topic, by its name or with a filter."""
-    entries = (entry for entry in topology.topics if covers(entry.filter, topic, topology.syntax))
+    entries = (entry for entry in topology.topics if covers(entry.filter, topic, topology.key_syntax))
     return sorted({broker for entry in entries for broker in entry.subscribers})
 
 
@@ -57,13 +58,17 @@ def trace_topic(query: FlowQuery, *, is_verbose: bool) -> int:
         lines += (line for result in results for line in result.lines)
     else:
         lines += _folded(results)
-    if subscribers:
+    distribution = distribution_answer(topology, arguments.topic, query.start, None)
+    lines += distribution.lines
+    if distribution.is_lost:
+        lines.append(f"each message reaches only some of the {len(subscribers):,} subscribers")
+    elif subscribers:
         lines.append(f"arrived at {len(paths.deliveries):,} of {counted(len(subscribers), 'subscriber')}")
     else:
         lines.append(f"no broker subscribes to {arguments.topic}")
-    arrives = bool(subscribers) and not paths.losses
+    arrives = bool(subscribers) and not paths.losses and not distribution.is_lost
     data |= {"failed": [*fail], "loops": paths.loops, "arrives": arrives}
-    query.print(lines, data | {"deliveries": paths.deliveries, "losses": paths.losses})
+    query.print(lines, data | {"deliveries": paths.deliveries, "losses": paths.losses} | distribution.data)
     return exits.OK if arrives else exits.FINDINGS
 
 

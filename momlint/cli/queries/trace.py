@@ -33,6 +33,7 @@ def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
 
         return bridged.trace(query)
     from momlint.analysers.routed.walk_ends import describe_moves, end_of, followed_path, have_failed, served_ends
+    from momlint.cli.queries.distribution import distribution_answer
     from momlint.cli.queries.routed_failures import selected_scenario
     from momlint.cli.queries.topic_paths import subscribers_of, trace_topic
     from momlint.cli.queries.uplinks import UplinkAnswer, UplinkQueries
@@ -61,11 +62,12 @@ def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
     uplinks = UplinkAnswer()
     if not down:
         uplinks = UplinkQueries(topology, overlay, scenario).answer(start, goal, arrives=end == "arrived")
-    arrives = end == "arrived" and not uplinks.is_lost
+    distribution = distribution_answer(topology, arguments.topic, query.start, query.goal)
+    arrives = end == "arrived" and not uplinks.is_lost and not distribution.is_lost
     receiver = arguments.dest if goal == query.goal else topology.brokers[goal].id
     deliveries = [{"broker": receiver, "topic": arguments.topic, "copies": 1}] if arrives else []
     data = {"failed": [*fail], "loops": end == "looped", "arrives": arrives, "walk": path, "deliveries": deliveries}
-    query.print([*lines, *uplinks.lines], scenario_data | data | uplinks.data)
+    query.print([*lines, *uplinks.lines, *distribution.lines], scenario_data | data | uplinks.data | distribution.data)
     return exits.OK if arrives else exits.FINDINGS
 
 

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.why.answers import DeliveryExplanation, Engine
     from momlint.analysers.routed.why.lines import ConfigLine
     from momlint.analysers.routed.why.question import WhyQuery
+    from momlint.cli.queries.distribution import DistributionAnswer
     from momlint.model.topology import Topology
     from momlint.model.topology.resolved import Link, Topic
 
@@ -55,6 +56,7 @@ def _why_routed(query: FlowQuery, homes: tuple[int, int], engine: Engine) -> int
     """Explain the route between the brokers that serve the clients of `homes`."""
     from momlint.analysers.routed.walk_ends import describe_moves, served_ends
     from momlint.analysers.routed.why.question import WhyQuery
+    from momlint.cli.queries.distribution import distribution_answer
     from momlint.cli.queries.routed_failures import selected_scenario
 
     arguments, topology = query.arguments, query.topology
@@ -68,6 +70,8 @@ def _why_routed(query: FlowQuery, homes: tuple[int, int], engine: Engine) -> int
         broken = {chain.link for chain in all_chains if broken_conditions([chain])}
         working = question.without_links(number for number, link in enumerate(topology.links) if link.id in broken)
         answer = _explain(query, working, homes, engine) if working.arrives else _stopped_by_link(answer)
+    if answer.success:
+        answer = _with_distribution(answer, distribution_answer(topology, arguments.topic, *homes))
     title = f"{topologies.title(topology.name)}: a message from {arguments.source} to {arguments.dest}"
     data = ({"failed": [*scenario.failed]} if scenario.failed else {}) | scenario.data
     lines = [title + scenario.when, *scenario.notes, *describe_moves(topology, moves)]
@@ -83,6 +87,15 @@ class _Answer(NamedTuple):
     lines: list[str]
     data: dict[str, Any]
     chains: list[Chain]
+
+
+def _with_distribution(answer: _Answer, distribution: DistributionAnswer) -> _Answer:
+    """Add the distribution of the topics to the answer for a working path."""
+    if not distribution.is_lost:
+        return answer._replace(lines=[*answer.lines, *distribution.lines])
+    lines = ["does not always arrive", *distribution.lines]
+    data = answer.data | distribution.data | {"holds": False, "end": "stopped", "lines": [], "either": [], "way": []}
+    return _Answer(success=False, lines=lines, data=data, chains=[])
 
 
 def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engine: Engine) -> _Answer:

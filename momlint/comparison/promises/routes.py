@@ -205,12 +205,12 @@ class RouteComparison:
             yield same
         yield from self._renamed.get(old.required, ())
         for other in self._filters.overlapping(text):
-            if covers(other, text, self._topology.syntax):
+            if covers(other, text, self._topology.key_syntax):
                 yield from self._by_filter[other]
 
     @cached_property
     def _filters(self) -> TopicIndex:
-        return TopicIndex(self._by_filter, self._topology.syntax)
+        return TopicIndex(self._by_filter, self._topology.key_syntax)
 
     @cached_property
     def _renamed(self) -> dict[_Block, list[_Requirement]]:

@@ -19,13 +19,15 @@ from momlint.analysers.routed.certificate.form import (
     is_legacy,
     read,
 )
+from momlint.analysers.routed.competition import audiences
 from momlint.base.access import Access, read_regular
 from momlint.base.errors import UsageError
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.topology.uplinks import hub_routed, needs_each_uplink
 from momlint.readers.inputs.opening import open_file
 
 if TYPE_CHECKING:
-    from momlint.model.topology import LoadedTopology
+    from momlint.model.topology import LoadedTopology, Topology
 
 _LEGACY_ADVICE = (
     "; this certificate has the format of an earlier release, which assumed that all routes are recomputed after a "
@@ -77,6 +79,7 @@ def _uncovered(loaded: LoadedTopology, *, hubs_only: bool) -> list[str]:
         "the routes that edges take over their hubs": follows_hubs and not hubs_only,
         "uplinks other than the best": needs_each_uplink(topology) and not follows_hubs,
         "other equally short paths": computes_paths and (topology.table_rows or not topology.heals),
+        "the distribution among several subscribers": _needs_multicast(topology),
         "`unprotected`": topology.unprotected,
         "`max_hops`": any(topic.max_hops is not None for topic in topology.topics),
         "`max_latency_ms`": any(topic.has_latency_budget for topic in topology.topics),
@@ -84,6 +87,12 @@ def _uncovered(loaded: LoadedTopology, *, hubs_only: bool) -> list[str]:
         "`delivery`": "delivery" in topology.section_places,
     }
     return [name for name, omitted in is_omitted.items() if omitted]
+
+
+def _needs_multicast(topology: Topology) -> bool:
+    if topology.product is None or FORWARDING[topology.product].multicasts:
+        return False
+    return any(audiences(topology))
 
 
 def open_record(record: Mapping[str, Any], folder: str) -> tuple[str, LoadedTopology]:

@@ -24,17 +24,40 @@ class Forwarding(NamedTuple):
     has_leaf_nodes: bool = False
     #: Whether a link goes back from a standby address once its first address works again, by default.
     returns: bool | None = None
+    #: Whether the keys of ``topics`` are Zenoh's key expressions, which extend the wildcards of `syntax`.
+    has_key_expressions: bool = False
+    #: Whether a client can subscribe with a wildcard.
+    has_wildcard_subscriptions: bool = True
+    #: Whether every subscriber of a topic gets a copy without a setting for that topic.
+    multicasts: bool = True
+    #: Whether a node runs as a peer by default. A router does not forward between two peers.
+    has_peers: bool = False
+    #: The most brokers with transit in one network.
+    max_transit_brokers: int | None = None
+    #: The first release that sends a copy for each matching filter of a link by default.
+    copies_per_filter_since: tuple[int, ...] | None = None
 
 
 FEDERATION_HOPS: Final = 1
-#: Add a product only if real brokers confirm its row. Qpid's use of uplinks follows its source.
+MOSQUITTO_COPIES_SINCE: Final = (2, 1)
+#: Add a product only if real brokers confirm its row. Qpid's use of uplinks and its limit follow its source.
 FORWARDING: Final[Mapping[str, Forwarding]] = {
     "kafka": Forwarding("relay", "kafka", {}),  # The loop prevention depends on the flows, so linking sets it.
-    "mosquitto": Forwarding("relay", "mqtt", {"split_horizon": "connection"}, returns=True),
+    "mosquitto": Forwarding(
+        "relay", "mqtt", {"split_horizon": "connection"}, returns=True, copies_per_filter_since=MOSQUITTO_COPIES_SINCE
+    ),
     "nats": Forwarding("relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True, returns=False),
-    "qpid": Forwarding("shortest-path", "amqp", {}, uplinks="one"),
+    "qpid": Forwarding(
+        "shortest-path",
+        "amqp",
+        {},
+        uplinks="one",
+        has_wildcard_subscriptions=False,
+        multicasts=False,
+        max_transit_brokers=128,
+    ),
     "rabbitmq": Forwarding("relay", "amqp", {"visited": "broker"}, default_hops=FEDERATION_HOPS, returns=False),
-    "zenoh": Forwarding("shortest-path", "mqtt", {}, uplinks="one"),
+    "zenoh": Forwarding("shortest-path", "mqtt", {}, uplinks="one", has_key_expressions=True, has_peers=True),
 }
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.base.loading import load
 from momlint.findings import Problem
 from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.clients import ClientHop
@@ -31,6 +32,7 @@ from momlint.source.gaps import may_hide_route
 from momlint.source.node_names import NodeNames
 
 if TYPE_CHECKING:
+    from momlint.model.facts.distribution import LocatedDistribution
     from momlint.model.facts.link_traits import LinkTraits
     from momlint.model.network.content import ContentNetwork
 
@@ -145,6 +147,15 @@ class Lowered(NamedTuple):
         """Return the ids of the links that keep a subscription on behalf of their target."""
         name_of = self.network.peers.name_of
         return {f"{name_of(link.owner)}.{link.route.id}" for link in self.network.all_links() if link.route.is_static}
+
+    def distributions(self) -> dict[str, LocatedDistribution]:
+        """Return how each router distributes messages among subscribers, by broker name."""
+        peers, distributions = self.network.peers, {}
+        for broker in self.network.brokers.values():
+            hooks = broker.family.routing
+            if hooks and peers.manifest.topics and (distribution := load(hooks.distribution)(broker)):
+                distributions[peers.name_of(broker)] = distribution
+        return distributions
 
     def link_durability(self) -> dict[str, LinkDurability]:
         """Return the durability of each link, by link id."""

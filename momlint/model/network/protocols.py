@@ -34,7 +34,7 @@ class RouterLinks(NamedTuple):
 
 
 class RouterHooks(NamedTuple):
-    """The functions that group the brokers of a family that forwards along least-cost paths."""
+    """The functions that group and describe the brokers of a family that forwards along least-cost paths."""
 
     #: ``(router) -> RouterLinks``
     links: str
@@ -42,6 +42,8 @@ class RouterHooks(NamedTuple):
     networks: str
     #: ``(networks, resolutions) -> Iterable[Broker]`` yields the routers that also take part in a bridged topology.
     bridged: str
+    #: ``(router) -> LocatedDistribution | None`` states which addresses give each subscriber a copy, if that is known.
+    distribution: str
 
 
 class MemberHooks(NamedTuple):

@@ -274,3 +274,6 @@ class FilterSyntax(NamedTuple):
             levels.append(second if first == self.single else first)
         extra = left[len(levels) :] or right[len(levels) :]
         return self.separator.join(levels) if not extra or (self.matches_parent and extra == [self.rest]) else None
+
+
+MQTT_FILTERS: Final = FilterSyntax("/", "+", "#", matches_parent=True, reserved=("$",))

@@ -26,11 +26,11 @@ from momlint.model.topology.resolved import (
     Link,
     RecoveryRow,
     Spec,
-    TableRow,
     Tolerate,
     Topic,
     Topology,
 )
+from momlint.model.topology.resolved_tables import TableRow
 
 
 def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:

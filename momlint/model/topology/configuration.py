@@ -9,6 +9,7 @@ if TYPE_CHECKING:
     from momlint.findings import Problem
     from momlint.model.facts.choices import AddressChoice, Choice
     from momlint.model.facts.clients import ClientHop
+    from momlint.model.facts.distribution import LocatedDistribution
     from momlint.model.facts.durability import LinkDurability
     from momlint.model.facts.inlets import Inlet
     from momlint.model.facts.link_traits import LinkTraits
@@ -84,6 +85,9 @@ class LoweredConfiguration(Protocol):
     @property
     def hosts(self) -> Mapping[str, str]:
         """Map each virtual host, account and internal step to the broker process that runs it."""
+
+    def distributions(self) -> dict[str, LocatedDistribution]:
+        """Return how each router distributes messages among subscribers, by broker name."""
 
     def link_durability(self) -> dict[str, LinkDurability]:
         """Return the durability of each link, by link id."""

@@ -8,6 +8,7 @@ from itertools import product
 
 from momlint.base.regex import expression_in
 from momlint.model.network.topics import (
+    MQTT_FILTERS,
     FilterSyntax,
     TooMany,
     Words,
@@ -18,23 +19,26 @@ from momlint.model.network.topics import (
     shared,
     words_of,
 )
-from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax, has_wildcards, misplaced_wildcard
+from momlint.model.topology import key_expressions
+from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS, KeySyntax, Syntax, has_wildcards, misplaced_wildcard
 
 _LEVEL_SYNTAXES = {
-    "mqtt": FilterSyntax("/", "+", "#", matches_parent=True, reserved=("$",)),
+    "mqtt": MQTT_FILTERS,
     "nats": FilterSyntax(".", "*", ">"),
 }
 
 
-def is_filter(text: str, syntax: Syntax) -> bool:
+def is_filter(text: str, syntax: KeySyntax) -> bool:
     """Return whether a key is a valid filter with a wildcard. Any other key is a label or one topic."""
     return has_wildcards(text, syntax) and misplaced_wildcard(text, syntax) is None
 
 
-def covers(wide: str, narrow: str, syntax: Syntax) -> bool:
+def covers(wide: str, narrow: str, syntax: KeySyntax) -> bool:
     """Return whether a key equals a topic or filter, or is a filter that matches all its topics."""
     if wide == narrow or not is_filter(wide, syntax):
         return wide == narrow
+    if syntax == "zenoh":
+        return key_expressions.includes(wide, narrow)
     if syntax in _LEVEL_SYNTAXES:
         return _LEVEL_SYNTAXES[syntax].covers(wide, narrow)
     if syntax == "kafka" and (expression := expression_in(wide)) is not None:
@@ -44,10 +48,12 @@ def covers(wide: str, narrow: str, syntax: Syntax) -> bool:
     return covered(_words(narrow, syntax), [_words(wide, syntax)])
 
 
-def overlap(key: str, other: str, syntax: Syntax) -> bool:
+def overlap(key: str, other: str, syntax: KeySyntax) -> bool:
     """Return whether some topic matches two keys."""
     if key == other or not (is_filter(key, syntax) and is_filter(other, syntax)):
         return covers(key, other, syntax) or covers(other, key, syntax)
+    if syntax == "zenoh":
+        return key_expressions.intersects(key, other)
     if syntax in _LEVEL_SYNTAXES:
         return _LEVEL_SYNTAXES[syntax].overlap(key, other)
     if syntax == "kafka" and (expression_in(key) is not None or expression_in(other) is not None):
@@ -79,7 +85,7 @@ def common_filters(key: str, other: str, syntax: Syntax) -> list[str]:
 class TopicIndex:
     """Finds the keys that overlap a key, and compares it only with those that can have its literal levels."""
 
-    def __init__(self, topics: Iterable[str], syntax: Syntax) -> None:
+    def __init__(self, topics: Iterable[str], syntax: KeySyntax) -> None:
         self._topics = list(topics)
         self._syntax = syntax
         self._by_literal: dict[tuple[int, str], set[int]] = {}
@@ -90,7 +96,7 @@ class TopicIndex:
             literals = _literal_levels(topic, syntax)
             for literal in literals.items():
                 self._by_literal.setdefault(literal, set()).add(number)
-            if is_filter(topic, syntax):
+            if has_wildcards(topic, syntax):
                 self._filters[number] = literals
 
     def overlapping(self, key: str) -> list[str]:
@@ -108,13 +114,17 @@ class TopicIndex:
         return [topic for topic in candidates if overlap(key, topic, self._syntax)]
 
 
-def _literal_levels(key: str, syntax: Syntax) -> dict[int, str]:
+def _literal_levels(key: str, syntax: KeySyntax) -> dict[int, str]:
     """Return the levels that all topics of a key share, by their index from the start or, if negative, from the end."""
     if syntax == "kafka" and expression_in(key) is not None:
         return {}
-    levels = list(key) if syntax == "kafka" else key.split(SEPARATORS[syntax])
-    wildcards = WILDCARDS[syntax] if is_filter(key, syntax) else frozenset()
-    of_any_length = wildcards & ({"*"} if syntax == "kafka" else {"#", ">"})
+    if syntax == "zenoh":
+        levels = list(key_expressions.levels_of(key))
+        wildcards = frozenset(filter(key_expressions.is_wildcard, levels))
+    else:
+        levels = list(key) if syntax == "kafka" else key.split(SEPARATORS[syntax])
+        wildcards = WILDCARDS[syntax] if is_filter(key, syntax) else frozenset()
+    of_any_length = wildcards & ({"*"} if syntax == "kafka" else {"#", ">", key_expressions.ANY_LEVELS})
     literals = {}
     for indices in (range(len(levels)), range(-1, -len(levels) - 1, -1)):
         for index in indices:

@@ -413,6 +413,8 @@ class Loader:
                 names=files.names,
                 workloads=workloads,
             )
+            if loaded.topology is not None:
+                loaded.topology.distributions = files.distributions()
         loaded.design, loaded.assumed = resolver.design, resolver.assumed
         has_messages = any(checked.messages for checked in self.checked)
         if has_messages and loaded.topology is not None and loaded.content is None:

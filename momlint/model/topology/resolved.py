@@ -10,26 +10,28 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from momlint.findings import Place
+from momlint.findings import Place, Span
 from momlint.findings.verdict import ClientRole
 from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.clients import ClientHop
-from momlint.model.facts.forwarding import Uplinks
+from momlint.model.facts.forwarding import FORWARDING, Uplinks
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.sharing import Sharing
-from momlint.model.topology.syntaxes import Syntax
+from momlint.model.topology.syntaxes import KeySyntax, Syntax
 from momlint.model.topology.takeover import Takeovers
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
+    from momlint.model.facts.distribution import LocatedDistribution
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.model.topology.resolved_messages import RequiredMessage
     from momlint.model.topology.resolved_plans import PlanRecord
+    from momlint.model.topology.resolved_tables import TableRow
 
 
 #: Replaces the place of an entity, so that entities from different files can be compared.
@@ -95,6 +97,10 @@ class Broker:
     part_of: int | None = None
     #: The name of the broker process that runs this virtual host, account or internal step.
     host: str | None = None
+
+    def setting_place(self, location: tuple[str, Span]) -> Place:
+        """Return the place of a setting in the broker's configuration, given its file and span."""
+        return self.place._replace(setting=location)
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,52 +340,6 @@ class Topic:
         return _below(self.place, "max_latency_ms")
 
 
-class HiddenDestination(NamedTuple):
-    """A destination that a row gets once `depth` narrower rows are withdrawn, with its `position` in the source."""
-
-    broker: int
-    depth: int
-    position: int
-
-
-@dataclass(frozen=True, slots=True)
-class TableRow:
-    """An entry of ``routing.tables``: broker `location` sends messages for `destinations` to `via`.
-
-    `destination_index` gives each destination's position in the source list. Unknown brokers are dropped, so it may
-    have gaps.
-    """
-
-    place: Place
-    location: int
-    via: int
-    destinations: tuple[int, ...]
-    destination_index: tuple[int, ...]
-    #: The positions in the source list that hold a pattern.
-    pattern_index: frozenset[int] = frozenset()
-    #: Whether the source entry also stands for other rows, because its table or its next hop is a pattern.
-    is_shared: bool = False
-    #: The positions in the source list that hold the default destination, ``*``.
-    default_index: frozenset[int] = frozenset()
-    hidden: tuple[HiddenDestination, ...] = ()
-
-    def spells_out(self, broker: int) -> bool:
-        """Return whether a destination is written for this row alone, so that an edit of it changes no other route."""
-        is_own = not self.is_shared and broker in self.destinations
-        return is_own and self.destination_index[self.destinations.index(broker)] not in self.pattern_index
-
-    def destination_place(self, broker: int) -> Place:
-        """Return the location of a destination in the entry, or of the entry if it serves the broker indirectly."""
-        if broker not in self.destinations:
-            return self.place
-        return _below(self.place, self.destination_index[self.destinations.index(broker)])
-
-    @property
-    def table_place(self) -> Place:
-        """Return the location of the key of the routing table that contains this entry."""
-        return Place(self.place.document, self.place.path[:-1], "key")
-
-
 @dataclass(frozen=True, slots=True)
 class Colour:
     """A failure scenario, with the sorted indices of its failed links and brokers.
@@ -541,6 +501,14 @@ class Topology:
     uplinks: Uplinks = "best"
     #: Whether a checked failure can move a link that is not known to return.
     assumes_returns: bool = False
+    #: How each router with a configuration distributes messages among subscribers, by broker name.
+    distributions: Mapping[str, LocatedDistribution] = field(default_factory=dict, compare=False)
+
+    @property
+    def key_syntax(self) -> KeySyntax:
+        """Return the syntax of the keys of `topics`."""
+        is_extended = self.product is not None and FORWARDING[self.product].has_key_expressions
+        return "zenoh" if is_extended and self.syntax == "mqtt" and self.protocol != "relay" else self.syntax
 
     @property
     def place(self) -> Place:

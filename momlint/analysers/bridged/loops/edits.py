@@ -99,7 +99,7 @@ class LinkEdits:
     def limit(self, arc: int, hops: int) -> LinkEdit:
         """Return the edit that lowers the hop limit of a link and of all links that share the setting."""
         arcs = self._relay.arcs
-        shared = [sibling for sibling in self.siblings[arc] if self.traits[arc] or arcs[sibling].link == arcs[arc].link]
+        shared = [other for other in self.siblings[arc] if self.traits[arc] or arcs[other].place == arcs[arc].place]
         shared = [sibling for sibling in shared if arcs[sibling].max_hops is not None or not self.traits[arc]]
         text = limit_text(self.names(shared), hops)
         return LinkEdit(RepairEdit("limit", arcs[shared[0]].place, text, hops=hops), limited=frozenset(shared))
@@ -138,11 +138,15 @@ class LinkEdits:
             text = f"remove the link `{link.id}`"
         yield LinkEdit(RepairEdit("disconnect", link.place, text), self._filters(group))
         if product is None:
-            for index in dict.fromkeys(arcs[number].link for number in group):
-                both = [number for number in group if arcs[number].link == index]
+            # One entry stands for several links if its product sends a copy for each filter.
+            for place in dict.fromkeys(arcs[number].place for number in group):
+                both = [number for number in group if arcs[number].place == place]
                 edit = RepairEdit("remove_forwarding", arcs[both[0]].place, f"remove the link `{self.name(both[0])}`")
                 yield LinkEdit(edit, self._filters(both))
-            yield from (self._direction([number]) for number in group)
+            directions: dict[object, list[int]] = {}
+            for number in group:
+                directions.setdefault((arcs[number].place, arcs[number].tail), []).append(number)
+            yield from map(self._direction, directions.values())
         elif product == "activemq" and (inward := [number for number in group if not self._is_outward(number)]):
             yield self._direction(inward)
         if product in _FILTER_LISTS:

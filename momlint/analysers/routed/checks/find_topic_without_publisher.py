@@ -9,7 +9,7 @@ import numpy as np
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
-from momlint.model.topology.syntaxes import WILDCARDS, Syntax, has_wildcards
+from momlint.model.topology.syntaxes import WILDCARDS, KeySyntax, has_wildcards
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
@@ -22,12 +22,12 @@ def find(context: CheckContext) -> Iterator[Draft]:
                 context.topic_place(index),
                 phrase("no-publisher", topic=topic.name),
                 label="its subscribers never receive anything",
-                help=_advice(topic.filter, context.topology.syntax),
+                help=_advice(topic.filter, context.topology.key_syntax),
                 data={"topic": topic.name},
             )
 
 
-def _advice(key: str, syntax: Syntax) -> str:
+def _advice(key: str, syntax: KeySyntax) -> str:
     advice = "list the brokers that publish under `publishers`, or remove the topic"
     if has_wildcards(key, syntax):
         return f"this filter covers no topic with a publisher; correct it, {advice}"

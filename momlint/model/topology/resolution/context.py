@@ -39,7 +39,7 @@ class ResolutionContext:
         self.incomplete = set(self.lost).union(*(checked.incomplete for checked in documents))
         self.drafts: list[Draft] = []
         self.section_places: dict[str, Place] = {}
-        #: The ``kind`` entries of brokers without configuration that confirm or contradict the topology's product.
+        #: The ``kind`` and ``version`` entries of brokers without configuration that the product gives a meaning.
         self.judged_kinds: set[Place] = set()
         #: Whether the ``kind`` of a link has a finding that asks for another ``routing`` section.
         self.lacks_product = False

@@ -37,6 +37,36 @@ def resolve_product(context: ResolutionContext, topology: Topology, deployed: Co
         _report_kinds(context, topology)
 
 
+def apply_product(context: ResolutionContext, topology: Topology, *, has_files: bool) -> None:
+    """Apply the product's facts to the resolved brokers and links. The readers split the links of any files."""
+    if topology.product is None or not _has_protocol(topology.product, topology):
+        return
+    forwarding = FORWARDING[topology.product]
+    if forwarding.max_transit_brokers is not None:
+        _report_too_many_routers(context, topology, forwarding.max_transit_brokers)
+    if forwarding.copies_per_filter_since is not None and not (has_files or topology.partial_topics):
+        from momlint.model.topology.resolution.filter_copies import add_copies
+
+        add_copies(context, topology, forwarding.copies_per_filter_since)
+
+
+def _report_too_many_routers(context: ResolutionContext, topology: Topology, limit: int) -> None:
+    """Report each network that has more than `limit` brokers with transit."""
+    hubs = {number for number, broker in enumerate(topology.brokers) if broker.transit}
+    # Input that was not read may have made some of them edges.
+    if len(hubs) <= limit or not context.incomplete.isdisjoint(("brokers", "links")):
+        return
+    from momlint.base.components import connected
+
+    pairs = [(link.tail, link.head) for link in topology.links if link.tail in hubs and link.head in hubs]
+    for network in connected(hubs, pairs):
+        if len(network) > limit:
+            message = phrase("too-many-routers", product=topology.product, limit=limit, count=f"{len(network):,}")
+            help_ = "make the routers that only serve their own clients edge routers (`transit: false`)"
+            place = topology.brokers[network[limit]].place.key
+            context.drafts.append(Draft("MOM206", place, message, help_, label="exceeds the limit"))
+
+
 def _stating(context: ResolutionContext, key: str, written: int) -> list[tuple[Place, RoutingEntry]]:
     """Return the ``routing`` sections that have a key, each with the key's place. Report and omit a repeated one."""
     sections: list[tuple[Place, RoutingEntry]] = []

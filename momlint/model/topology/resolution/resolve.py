@@ -28,7 +28,7 @@ from momlint.model.topology.resolution.fields import reject_bridged_fields, reje
 from momlint.model.topology.resolution.idle import report_idle_keys
 from momlint.model.topology.resolution.latency import routes_by_latency, with_latencies_as_costs
 from momlint.model.topology.resolution.links import Links
-from momlint.model.topology.resolution.products import resolve_product
+from momlint.model.topology.resolution.products import apply_product, resolve_product
 from momlint.model.topology.resolution.recovery import RecoveryResolver
 from momlint.model.topology.resolution.requirements import (
     reject_idle_takeover,
@@ -39,7 +39,6 @@ from momlint.model.topology.resolution.requirements import (
 from momlint.model.topology.resolution.routing import resolve_protocol, resolve_reaction, resolve_takeover
 from momlint.model.topology.resolution.scenarios import Scenarios
 from momlint.model.topology.resolution.standbys import serve_at_active_nodes
-from momlint.model.topology.resolution.tables import resolve_tables
 from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, resolve_tolerate
 from momlint.model.topology.resolution.topics import TopicResolver
 from momlint.model.topology.resolution.unknown import UnknownNames
@@ -53,6 +52,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.configuration import LinkDesign
     from momlint.model.topology.design import Design
     from momlint.model.topology.resolution.kind_lowering import KindLowering, Locate
+    from momlint.model.topology.resolved_tables import TableRow
 
 
 class Resolver:
@@ -137,7 +137,7 @@ class Resolver:
         by_latency = routes_by_latency(context) and protocol != "relay"
         after_failure, static_rows = resolve_reaction(context)
         withdraws = static_rows == "withdraw" and protocol == "shortest-path"
-        table_rows = resolve_tables(context, brokers, withdraws=withdraws)
+        table_rows = self._resolve_tables(brokers, withdraws=withdraws)
         colours, colours_declared = scenarios.resolve_colours()
         recovery = RecoveryResolver(context, brokers, scenarios)
         recovery_rows, recovery_file = recovery.resolve(self._directories, colours)
@@ -179,8 +179,9 @@ class Resolver:
         reject_unchecked_forms(context, topology)
         topics.check_simulation(declared_topics, relays=protocol == "relay")
         self._resolve_bridged(brokers, topology)
-        filters = {topic.filter for topic in topology.topics}
-        may_overlap = len(filters) < len(topology.topics) or any(has_wildcards(key, topology.syntax) for key in filters)
+        apply_product(context, topology, has_files=self._completing < len(context.documents))
+        filters, syntax = {topic.filter for topic in topology.topics}, topology.key_syntax
+        may_overlap = len(filters) < len(topology.topics) or any(has_wildcards(key, syntax) for key in filters)
         if protocol == "relay":
             reject_routed_fields(context)
             is_design = self._completing == len(context.documents) and not topology.partial_topics
@@ -255,6 +256,13 @@ class Resolver:
         if kinds is not None:
             kinds.replace_links()
             self._product_guard, self.assumed = kinds.guard, kinds.assumed
+
+    def _resolve_tables(self, brokers: BrokerResolver, *, withdraws: bool) -> list[TableRow]:
+        if not any(model.routing and model.routing.tables for _, model in self._context.models):
+            return []
+        from momlint.model.topology.resolution.tables import resolve_tables
+
+        return resolve_tables(self._context, brokers, withdraws=withdraws)
 
     def _resolve_bridged(self, brokers: BrokerResolver, topology: Topology) -> None:
         context = self._context

@@ -11,11 +11,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from momlint.findings import Place
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
 from momlint.model.topology.covering import TopicIndex, covers, is_filter
+from momlint.model.topology.key_expressions import has_stray_star
 from momlint.model.topology.resolution.bridged import regex_mistake
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import UNLISTED, Topic, Topology
+from momlint.model.topology.syntaxes import KeySyntax
 
 
 @dataclass(slots=True)
@@ -38,7 +41,7 @@ class _Shared:
 
 def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology) -> None:
     """Give each entry of a routed topology the publishers that it overlaps, and its `wildcard_subscribers`."""
-    syntax = topology.syntax
+    syntax = topology.key_syntax
     by_filter = _by_filter(context, topology.topics)
     index = TopicIndex(by_filter, syntax)
     completed: dict[str, Topic] = {}
@@ -46,7 +49,7 @@ def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology)
         overlapping = index.overlapping(text)
         for written, topics in by_entry.items():
             shared = _Shared()
-            if mistake := regex_mistake(text, syntax, topics[0].place.key):
+            if mistake := _mistake(text, syntax, topics[0].place.key):
                 context.drafts.append(mistake)
                 shared.is_incomplete = True
             for other in overlapping:
@@ -55,6 +58,16 @@ def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology)
                         shared.add(entries, is_covering=covers(other, text, syntax))
             completed.update(_completed(topics, shared))
     topology.topics = [completed[topic.name] for topic in topology.topics]
+
+
+def _mistake(text: str, syntax: KeySyntax, place: Place) -> Draft | None:
+    """Return the finding for a key that its product refuses, or None."""
+    if syntax != "zenoh":
+        return regex_mistake(text, syntax, place)
+    if not has_stray_star(text):
+        return None
+    help_ = "write `$*` for a part of a level, or separate the wildcard from its neighbours with `/`"
+    return Draft("MOM102", place, phrase("star-inside-level", filter=text), help_)
 
 
 def _by_filter(context: ResolutionContext, topics: Iterable[Topic]) -> dict[str, dict[Place, list[Topic]]]:

@@ -170,7 +170,8 @@ class BrokerEntry(Model):
     )
     version: Text | None = Field(
         None,
-        description="The release of the product, such as 3.13. By default the one in the image tag or the current one.",
+        description="The release of the product, such as 3.13. By default the one in the image tag or the current one. "
+        "Without configuration files, it applies only with `product: mosquitto`.",
     )
     hosts: Texts | None = Field(
         None, description="The addresses (host or host:port) that other brokers' config files use for this broker."

@@ -9,24 +9,21 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import combinations
-from typing import Final
 
 from momlint.base.phrasing import phrase
+from momlint.model.network.filter_layers import MAX_FILTERS, is_doubtful_overlap, layers_of, may_overlap
 from momlint.model.network.model import Filter, Route
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.mqtt.filters import covers, intersection, narrowed, overlap
+from momlint.readers.products.mqtt.filters import intersection, narrowed
 from momlint.readers.products.mqtt.samples import has_sample
 from momlint.readers.products.mqtt.server import server_of
 from momlint.source.gaps import Effect
-
-#: The largest number of filters of one route that are tested for overlap.
-MAX_FILTERS: Final = 1_000
 
 
 def split_copies(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | None) -> list[Route]:
     """Return one route for each copy that a message can have on `route`."""
     duplicates = len(route.filters) > 1 and _duplicates(broker, route, remote)
-    if duplicates is False or not _may_overlap(route.filters):
+    if duplicates is False or not may_overlap(entry.pattern for entry in route.filters):
         return [route]
     if len(route.filters) > MAX_FILTERS:
         if duplicates or remote is not None:
@@ -67,26 +64,12 @@ def _duplicates(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | Non
     return (sender.kind == "mosquitto" and route.connection in server_of(broker).mqtt5) or server_of(sender).duplicates
 
 
-def _may_overlap(filters: Sequence[Filter]) -> bool:
-    """Return whether the levels before the first wildcard of one filter also begin another."""
-    starts = sorted([f"{entry.pattern}/".partition("+")[0].partition("#")[0] for entry in filters])
-    return any(map(str.startswith, starts[1:], starts))
-
-
 def _layers(filters: Sequence[Filter]) -> list[list[Filter]]:
     """Group the filters so that those in a group do not overlap. The filters of one EMQX rule count as one."""
     rules: dict[object, list[Filter]] = {}
     for entry in filters:
         rules.setdefault(entry.at, []).append(entry)
-    layers: list[list[Filter]] = []
-    for rule in rules.values():
-        for layer in layers:
-            if not any(overlap(entry.pattern, other.pattern) for entry in rule for other in layer):
-                layer.extend(rule)
-                break
-        else:
-            layers.append(rule)
-    return layers
+    return layers_of(rules.values(), lambda entry: entry.pattern)
 
 
 def _remapped(subscription: Filter, filters: Sequence[Filter]) -> list[Filter]:
@@ -116,6 +99,5 @@ def _report_version(broker: BrokerBuilder, filters: Sequence[Filter]) -> None:
 
 
 def _needs_note(earlier: Filter, later: Filter) -> bool:
-    """Return whether two lines overlap, other than as a redundant line (MOM805) or as the fix for one."""
-    is_exception = covers(later.pattern, earlier.pattern) and (earlier.strip, earlier.add) != (later.strip, later.add)
-    return overlap(earlier.pattern, later.pattern) and not covers(earlier.pattern, later.pattern) and not is_exception
+    renames_alike = (earlier.strip, earlier.add) == (later.strip, later.add)
+    return is_doubtful_overlap(earlier.pattern, later.pattern, renames_alike=renames_alike)

@@ -7,13 +7,13 @@ from functools import lru_cache
 from typing import Final
 
 from momlint.model.network.model import Filter
-from momlint.model.network.topics import FilterSyntax
+from momlint.model.network.topics import MQTT_FILTERS
 
 #: The prefix of a shared subscription. The group is absent in EMQX's ``$queue/``.
 SHARED: Final = re.compile(r"\$(?:share/([^/]+)|queue)/")
 #: A null character, a wildcard that is not a whole level, or a `#` before the end.
 _MISPLACED: Final = re.compile(r"[\0+#](?:(?<=\0)|(?<=[^/].)|[^/]|(?<=#)/)")
-SYNTAX: Final = FilterSyntax("/", "+", "#", matches_parent=True, reserved=("$",))
+SYNTAX: Final = MQTT_FILTERS
 covers, intersection = SYNTAX.covers, SYNTAX.intersection
 overlap = lru_cache(maxsize=1024)(SYNTAX.overlap)
 

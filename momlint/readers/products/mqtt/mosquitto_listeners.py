@@ -15,6 +15,7 @@ from momlint.base.hosts import ANY_HOST, is_loopback
 from momlint.base.phrasing import phrase
 from momlint.base.versions import CURRENT
 from momlint.findings.verdict import Condition
+from momlint.model.facts.forwarding import MOSQUITTO_COPIES_SINCE
 from momlint.model.network.addresses import read_port
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At, Token
@@ -138,7 +139,7 @@ class Listeners:
         version = self.context.version
         self.server.duplicates = _flag(self.general, "allow_duplicate_messages")
         if self.server.duplicates is None and version.numbers:
-            self.server.duplicates = version.at_least(2, 1)
+            self.server.duplicates = version.at_least(*MOSQUITTO_COPIES_SINCE)
         # Access control does not apply to the broker's own bridges.
         plugins = [(line.key, line.at) for line in self.plugins if not _ACCESS_PLUGIN.search(line.raw)]
         if self.broker.routes:

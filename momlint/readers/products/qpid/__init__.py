@@ -27,6 +27,7 @@ _ROUTING = RouterHooks(
     f"{__name__}.grouping:links_of",
     f"{__name__}.grouping:networks",
     f"{__name__}.address_space:bridged_routers",
+    f"{__name__}.distribution:distribution_of",
 )
 _FAMILY = Family(
     "qpid",

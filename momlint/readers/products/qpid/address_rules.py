@@ -7,7 +7,8 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import TypeVar
 
 from momlint.model.network.addresses import Address
-from momlint.model.network.topics import matches
+from momlint.model.network.locations import Token
+from momlint.model.network.topics import matches, normal
 from momlint.readers.products.qpid.addressing import address_words, is_enabled, may_be_enabled
 from momlint.readers.products.qpid.model import AddressRule, AutoLink, LinkRoute, QpidRouter
 from momlint.readers.products.qpid.syntax import RouterSection
@@ -29,6 +30,8 @@ def read_address_rules(
         match section.kind:
             case "router":
                 router.default_distribution = section.text("defaultDistribution") or "balanced"
+                if default := section.get("defaultDistribution"):
+                    router.default_distribution_at = default.at
             case "address":
                 router.address_rules.append(_address_rule(section))
             case "autoLink" if is_created:
@@ -65,6 +68,11 @@ def best_matches(rules: Collection[Rule], address: str) -> list[Rule]:
     return [rule for rule in rules if rule.pattern in (best, None)]
 
 
+def in_matching_order(rules: Collection[Rule]) -> list[Rule]:
+    """Sort rules so that the first one that matches an address applies. Those with an unknown pattern come first."""
+    return sorted(rules, key=lambda rule: [] if rule.pattern is None else _rank(rule.pattern))
+
+
 def _rank(pattern: tuple[str, ...]) -> list[int]:
     """Order patterns as the router tries them: a word before ``*``, ``*`` before ``#``, and a final ``#`` last."""
     ranks = [{"*": 1, "#": 2}.get(word, 0) for word in pattern]
@@ -76,7 +84,7 @@ def _pattern(section: RouterSection) -> tuple[str, ...] | None:
     words = address_words(text)
     if section.partial or not words or unknown_names(text):
         return None
-    return (*words, "#") if section.get("prefix") else words
+    return normal((*words, "#") if section.get("prefix") else words)
 
 
 def _phase(text: str) -> int | None:
@@ -87,7 +95,8 @@ def _address_rule(section: RouterSection) -> AddressRule:
     ingress, egress, waypoint = (section.text(name) for name in ("ingressPhase", "egressPhase", "waypoint"))
     if not (ingress or egress or unknown_names(waypoint)):
         ingress, egress = "0", "1" if is_enabled(waypoint) else "0"
-    return AddressRule(_pattern(section), section.text("distribution") or "balanced", _phase(ingress), _phase(egress))
+    distribution, at = section.get("distribution") or Token("balanced", section.at)
+    return AddressRule(_pattern(section), distribution or "balanced", _phase(ingress), _phase(egress), at)
 
 
 def _auto_link(section: RouterSection, outward: bool | None, container: Address | None) -> AutoLink:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
+from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Severity
@@ -16,6 +17,8 @@ from momlint.readers.products.settings import refuse
 from momlint.readers.products.support import support_of
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
+
+SEPARATORS: Final = "./"
 
 
 def may_be_enabled(value: str) -> bool:
@@ -82,4 +85,4 @@ def report_unchecked_auto_links(broker: BrokerBuilder) -> None:
 
 def address_words(address: str) -> tuple[str, ...]:
     """Split an address or a pattern at both separators."""
-    return tuple(re.findall(r"[^./]+", address))
+    return tuple(re.findall(f"[^{SEPARATORS}]+", address))

@@ -70,6 +70,7 @@ class AddressRule(NamedTuple):
     distribution: str
     ingress: int | None
     egress: int | None
+    at: At
 
 
 class AddressDiversion(NamedTuple):
@@ -95,6 +96,7 @@ class QpidRouter(Settings):
     address_rules: list[AddressRule] = field(default_factory=list)
     exchanges: list[At] = field(default_factory=list)
     default_distribution: str = "balanced"
+    default_distribution_at: At | None = None
     has_vhost_policy: bool = False
 
 

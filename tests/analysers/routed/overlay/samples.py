@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from momlint.findings import Place
-from momlint.model.topology.resolved import Broker, Colour, Link, RecoveryRow, TableRow, Topic, Topology
+from momlint.model.topology.resolved import Broker, Colour, Link, RecoveryRow, Topic, Topology
+from momlint.model.topology.resolved_tables import TableRow
 
 
 def place(*path: str | int) -> Place:
