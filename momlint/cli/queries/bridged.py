@@ -18,7 +18,7 @@ from functools import partial
 from momlint.analysers.bridged.analyser import SECONDS
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
-from momlint.analysers.bridged.deliveries.picked_results import arriving_scenario
+from momlint.analysers.bridged.deliveries.picked_results import Arrival, arriving_scenario
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import described_time, path_time
 from momlint.analysers.bridged.model.form import Relay, relay_of
@@ -366,8 +366,11 @@ def _step(topology: OpenedTopology, step: TracedHop | TracedStop) -> dict[str, o
     return {"from": step.source, "to": step.target, "topic": step.topic, "link": step.link, **location}
 
 
-def _arrives(start: int, goal: int, topic: str, relay: Relay) -> bool:
-    return any(copy.broker == goal for copy in TracedMessage(relay, start, topic).graph)
+def _arrival(start: int, goal: int, topic: str, relay: Relay) -> Arrival:
+    message = TracedMessage(relay, start, topic)
+    if not any(copy.broker == goal for copy in message.graph):
+        return Arrival.NEVER
+    return Arrival.CERTAIN if message.diversion(goal) is None else Arrival.POSSIBLE
 
 
 def _picked(scenario: Scenario, start: int, goal: int | None, topic: str) -> tuple[Scenario, Diversion | None]:
@@ -377,7 +380,7 @@ def _picked(scenario: Scenario, start: int, goal: int | None, topic: str) -> tup
     """
     if goal is None or goal == start:
         return scenario, None
-    return arriving_scenario(scenario, start, goal, partial(_arrives, start, goal, topic))
+    return arriving_scenario(scenario, start, goal, partial(_arrival, start, goal, topic))
 
 
 def _why(query: FlowQuery, topic: str) -> BridgedAnswer:

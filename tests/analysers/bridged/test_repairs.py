@@ -134,6 +134,29 @@ topics:
     assert [entry.state for entry in report.verdict.requirements] == ["doubted" if expected else "holds"]
 
 
+@pytest.mark.slow
+def test_trace_doubts_a_delivery_that_a_choice_can_prevent_only_at_the_standby():
+    text = """\
+momlint: 1
+brokers: [plant, north, south, kiosk]
+routing: {product: mosquitto}
+links:
+  - {from: plant, to: north, choice: {group: hubs}}
+  - {from: plant, to: south, choice: {group: hubs}}
+  - {from: south, to: north}
+  - {from: north, to: kiosk, alternatives: {north: [south]}, returns: false}
+topics:
+  sales: {publishers: [plant], subscribers: [kiosk]}
+failures:
+  tolerate: {brokers: 1, among: [north]}
+"""
+    write({"topology.yaml": text})
+    _, output = run(
+        "trace", "topology.yaml", "--from", "plant", "--to", "kiosk", "--topic", "sales", "--format", "json"
+    )
+    assert json.loads(output)["certain"] is False
+
+
 def write_mosquitto(setting):
     hub = "listener 1883\nallow_anonymous true\n"
     bridge = f"connection up\naddress north:1883 south:1883\n{setting}topic sales out\n"

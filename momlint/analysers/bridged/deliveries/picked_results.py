@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from enum import IntEnum
 from functools import reduce
 from operator import and_
 from typing import TypeVar
@@ -26,6 +27,14 @@ from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.findings import Place
 
 Key = TypeVar("Key")
+
+
+class Arrival(IntEnum):
+    """Whether a message reaches a broker under no, some or all choices of links."""
+
+    NEVER = 0
+    POSSIBLE = 1
+    CERTAIN = 2
 
 
 def combined(ways: Ways, verdicts: Sequence[tuple[Way, DeliveryVerdict]]) -> DeliveryVerdict:
@@ -118,20 +127,21 @@ def _blame(ways: Ways, failing: Way, working: Iterable[Way], source: int, target
 
 
 def arriving_scenario(
-    scenario: Scenario, source: int, target: int, arrives: Callable[[Relay], bool]
+    scenario: Scenario, source: int, target: int, arrival: Callable[[Relay], Arrival]
 ) -> tuple[Scenario, Diversion | None]:
-    """Return a scenario with picks under which one message `arrives`, if there are any. Raises `TooLarge`.
+    """Return a scenario with picks under which one message has its best `arrival`. Raises `TooLarge`.
 
-    Also return the choice that may keep the message away, if it does not arrive under all picks.
+    Also return the choice that may keep the message away, if it fares worse under other picks.
     """
     ways = Ways(scenario.normal)
     others = ways.covering([TrafficEnds([source], [target], None, merges_topics=True)])
     if not others:
         return scenario, None
-    results = [(way, arrives(replace(scenario, way=way).working)) for way in ({}, *others)]
-    working = [way for way, is_delivered in results if is_delivered]
-    failing = [way for way, is_delivered in results if not is_delivered]
-    if not (working and failing):
+    results = [(way, arrival(replace(scenario, way=way).working)) for way in ({}, *others)]
+    best = max(result for _, result in results)
+    working = [way for way, result in results if result == best]
+    failing = [way for way, result in results if result < best]
+    if not failing:
         return scenario, None
     place = scenario.normal.topology.brokers[source].place
     diversion = _blame(ways, failing=failing[0], working=working, source=source, target=target, place=place)
