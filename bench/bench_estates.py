@@ -1,4 +1,4 @@
-"""Time the checks of five large estates at several sizes, sound and with a typical mistake.
+"""Time the checks of six large estates at several sizes, sound and with a typical mistake.
 
     python -m bench.bench_estates [ESTATE...] [--sizes 0.1,1,10] [--limit 120] [--before OTHER_CHECKOUT]
 
@@ -48,6 +48,7 @@ ESTATES = {
     "shops": Estate("001..700", 'filter: "orders.', 'filter: "order.'),
     "buses": Estate("001..300", 'screen/#", strip: "{op}/city/{n}/"', 'screen/#", strip: "{op}/city/"'),
     "ring": Estate("01..10", "max_hops: 5", "max_hops: 4"),
+    "vans": Estate("0001..1000", "kind: leaf}", "kind: leaf, topics: [fleet.state]}"),
     "routers": Estate("01..33", '"pop-{z}-{p}-*"]', '"pop-{z}-{p}-a"]', "examples/estates"),
 }
 

@@ -41,6 +41,8 @@ FEW_FAILURES = 12
 #: Loops make the solver's queries hard. Once one has failed the run, the graph engine also searches each failure if
 #: their number times the size of the topology is at most this.
 _MAX_LOOPING_SIZE = 50_000
+#: The solver gives a second opinion on a topology with at most this many address choices. Each is a free variable.
+MAX_CONFIRMED_CHOICES = 500
 #: The rules whose finding about a failure also covers its combinations.
 LOSS_CODES = "MOM502", "MOM510"
 
@@ -113,6 +115,8 @@ class Suspects:
 
         Raises `ReplayError` if the solver finds a violation in an exact graph.
         """
+        if len(self._outcomes.ways.choices) > MAX_CONFIRMED_CHOICES:
+            return False
         try:
             self._query = self._open()
             if self._query is None:
