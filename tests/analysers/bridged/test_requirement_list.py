@@ -441,3 +441,19 @@ def test_a_filter_is_matched_by_a_topic_that_split_horizon_stops(forwarded, unus
     bridge = link("hub", "cloud", forwarded, connection="wan"), link("cloud", "hub", "cmd/#", connection="wan")
     report = momlint.check_text(text_of({"between": ["plant", "hub"]}, *bridge, publications=at(plant="#")))
     assert [finding.data["filter"] for finding in report.findings if finding.code == "MOM805"] == unused
+
+
+@pytest.mark.parametrize(
+    ("syntax", "separator", "everything"),
+    [("mqtt", "/", "#"), ("amqp", ".", "#"), ("nats", ".", ">"), ("jms", ".", ">")],
+)
+def test_a_client_behind_a_prefix_does_not_publish_the_prefix_alone(syntax, separator, everything):
+    old, new = f"plant{separator}", f"cloud{separator}"
+    document = {
+        "momlint": 1,
+        "routing": {"protocol": "relay", "syntax": syntax},
+        "brokers": {"plant": {"prefix": old}, "cloud": {"prefix": new}},
+        "links": [link("plant", "cloud", {"filter": old + everything, "strip": old, "add": new})],
+        "topics": {everything: {"publishers": ["plant"], "subscribers": ["cloud"]}},
+    }
+    assert momlint.check_text(json.dumps(document)).verdict.status == "proved"

@@ -16,6 +16,8 @@ from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 #: Among character tokens, this stands for a separator character that is part of a level, like the slash in AMQP's
 #: ``a/b.c`` in an MQTT topology.
 _WITHIN_LEVEL: Final = "\ue000"
+#: The wildcards that also match their parent, each with a filter for the topics below it.
+_WITHOUT_PARENT: Final = {("mqtt", "#"): "+/#", ("amqp", "#"): "*.#", ("jms", ">"): "*.>"}
 
 
 class Language:
@@ -67,6 +69,15 @@ class Language:
     def filter(self, text: str, syntax: Syntax | None = None) -> Pattern:
         """Compile a filter into a pattern. `syntax` overrides the topology's syntax."""
         return _pattern(syntax or self.syntax, self.separator, self.glued, self.has_empty_levels, text)
+
+    def published(self, prefix: str, text: str) -> str:
+        """Return the filter of a publisher behind its broker's prefix.
+
+        ``site/#`` also matches ``site``, but a client that publishes ``#`` cannot send that topic.
+        """
+        if prefix.endswith(self.separator):
+            text = _WITHOUT_PARENT.get((self.syntax, text), text)
+        return prefix + text
 
     def topic(self, text: str) -> Pattern:
         """Return the pattern that matches only the topic `text`."""

@@ -533,9 +533,10 @@ def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tu
     published, wanted = [], []
     prefixes = list(dict.fromkeys(broker.prefix for broker in topology.brokers))
 
-    def need(broker: int, name: str, place: Place, read: Callable[[str], Pattern]) -> Need:
-        pattern = read(topology.brokers[broker].prefix + name)
-        others = tuple((prefix, read(prefix + name)) for prefix in prefixes) if len(prefixes) > 1 else ()
+    def need(broker: int, name: str, place: Place, read: Callable[[str], Pattern], *, publishes: bool = False) -> Need:
+        join = language.published if publishes else str.__add__
+        pattern = read(join(topology.brokers[broker].prefix, name))
+        others = tuple((prefix, read(join(prefix, name))) for prefix in prefixes) if len(prefixes) > 1 else ()
         return Need(broker, pattern, name, place, others)
 
     topics = _declared_topics(topology)
@@ -546,7 +547,7 @@ def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tu
     for topic in topics:
         read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
         for broker in topic.publishers:
-            publication = need(broker, topic.filter, topic.place, read)
+            publication = need(broker, topic.filter, topic.place, read, publishes=True)
             published.append(publication._replace(name=topic.name, entry=topic.name))
         other_filter = topic.arrives_as or (needs_whole_filters and overlapping_filter(topology, topic.name))
         for broker, place in topic.subscriber_places():
@@ -560,9 +561,8 @@ def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tu
     for interests, needs in ((topology.publications, published), (topology.subscriptions, wanted)):
         for interest in interests or ():
             if interest.syntax is None:
-                new_need = need(
-                    interest.broker, unshared(interest.filter, topology.syntax), interest.place, language.filter
-                )
+                text = unshared(interest.filter, topology.syntax)
+                new_need = need(interest.broker, text, interest.place, language.filter, publishes=needs is published)
                 needs.append(new_need._replace(local=interest.local))
             else:
                 pattern = language.filter(unshared(interest.filter, interest.syntax), interest.syntax)

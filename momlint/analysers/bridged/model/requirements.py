@@ -195,7 +195,7 @@ class Requirement(NamedTuple):
         if self.publication is not None and (pattern := relay.as_called(self.publication, broker).pattern):
             return pattern
         read = relay.language.filter if self.topic.is_filter else relay.language.topic
-        return read(relay.topology.brokers[broker].prefix + self.topic.filter)
+        return read(relay.language.published(relay.topology.brokers[broker].prefix, self.topic.filter))
 
     def topics(self, relay: Relay, broker: int) -> Sequence[Constrained]:
         """Return disjoint sets of the topics, as a publishing broker calls them."""
