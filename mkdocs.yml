@@ -36,6 +36,7 @@ nav:
       - Build an estate: guides/build-an-estate.md
       - The language: reference/topology-files.md
       - Products and uplinks: reference/products-in-designs.md
+      - NATS and Kafka designs: reference/nats-and-kafka-designs.md
       - Rows and CSV files: reference/rows.md
       - Check routes: routed/check-routes.md
       - Plan recovery tables: routed/plan-recovery-tables.md

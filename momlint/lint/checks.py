@@ -165,8 +165,8 @@ def _check_topology(
                 add_proof(result.proof, proof_of_links(content, has_other_claims=bool(outcome.proof.checked)))
             elif network is not None and Property.DELIVERY in outcome.proof.checked:
                 add_proof(result.proof, Proof(assumed=assumed_for_delivery(loaded, network)))
-            elif Property.DELIVERY in outcome.proof.checked:
-                add_proof(result.proof, Proof(assumed=dict(loaded.assumed)))
+            elif loaded.designed is not None and Property.DELIVERY in outcome.proof.checked:
+                add_proof(result.proof, Proof(assumed=loaded.designed.assumed))
 
 
 def _add_empty_requirements(result: FileResult, loaded: LoadedTopology, options: Options) -> None:

@@ -59,11 +59,11 @@ def with_concerns(
         for index in about_links:
             concerned[index] = replace(concerned[index], concerns=frozenset())
         return concerned
-    from momlint.lint.working_links import WorkingLinks, configured_network
+    from momlint.lint.working_links import working_links_of
 
-    if loaded.topology is None or (network := configured_network(loaded)) is None:
+    if (links := working_links_of(loaded)) is None:
         return concerned
-    search = _Search(loaded, WorkingLinks(loaded.topology, network), requirements, selection)
+    search = _Search(loaded, links, requirements, selection)
     causes = search.causes({index: concerned[index] for index in about_links})
     for cause in causes:
         concerned[cause.position] = replace(cause.finding, concerns=frozenset())

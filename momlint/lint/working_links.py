@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -16,7 +16,7 @@ from momlint.model.network.lowering import Lowered
 from momlint.readers.checks.certainty import stops_broker
 
 if TYPE_CHECKING:
-    from momlint.findings import Finding, Problem
+    from momlint.findings import Finding, Problem, Span
     from momlint.findings.verdict import Condition
     from momlint.model.network.network import Network
     from momlint.model.topology.load import LoadedTopology
@@ -24,16 +24,25 @@ if TYPE_CHECKING:
 
 
 class WorkingLinks:
-    """Relates the faults in broker configuration to the links of its topology."""
+    """Relates the faults in broker configuration to the links of its topology.
 
-    def __init__(self, topology: Topology, network: Network) -> None:
+    If the network comes from a design, `faults` are its `momlint.model.topology.configuration.DesignedNetwork.faults`.
+    """
+
+    def __init__(
+        self, topology: Topology, network: Network, faults: Mapping[tuple[str, Span], Sequence[Problem]] | None = None
+    ) -> None:
+        self._faults = faults
         self._topology = topology
         self._faulty = FaultyLinks(network)
         self._numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
 
     def parts_of(self, fault: Finding | Problem) -> frozenset[Part]:
         """Return the brokers, links and addresses that a fault is about."""
-        return self._faulty.parts_of(fault)
+        if self._faults is None:
+            return self._faulty.parts_of(fault)
+        problems = self._faults.get((fault.file or "", fault.span), ())
+        return frozenset(part for problem in problems for part in self._faulty.parts_of(problem))
 
     def condition_of(self, finding: Finding) -> Condition:
         """Return the condition that a finding about links is about."""
@@ -111,6 +120,16 @@ def configured_network(loaded: LoadedTopology) -> Network | None:
     if not isinstance(configuration, Lowered) or configuration.routed or loaded.content is not None:
         return None
     return configuration.network
+
+
+def working_links_of(loaded: LoadedTopology) -> WorkingLinks | None:
+    """Return the relation for a topology that has broker configuration, or links with a ``kind``."""
+    if loaded.topology is None:
+        return None
+    if loaded.designed is not None:
+        return WorkingLinks(loaded.topology, *loaded.designed)
+    network = configured_network(loaded)
+    return None if network is None else WorkingLinks(loaded.topology, network)
 
 
 def without_broken_links(loaded: LoadedTopology) -> tuple[Topology, list[Problem]]:

@@ -8,11 +8,13 @@ verdict:
   faults: product mismatches
   doubts: all
 why: >-
-  A proof holds only for brokers that forward as the topology says. Mosquitto, NATS and RabbitMQ relay messages and
-  compute no routes. Qpid and Zenoh route them. NATS also closes any leaf connection that completes a cycle, whatever
-  its filters are. A Qpid network has at most 128 interior routers. A contradiction in a broker's `kind` is a warning, but it withholds the proof too.
+  A proof holds only for brokers that forward as the topology says. Kafka, Mosquitto, NATS and RabbitMQ relay messages
+  and compute no routes. Qpid and Zenoh route them. NATS also closes any leaf connection that completes a cycle,
+  whatever its filters are. A Qpid network has at most 128 interior routers. The `kind` of a link must be one that the
+  product has, and fit the link's ends. A contradiction in a broker's `kind` is a warning, but it withholds the proof too.
 remedy: >-
-  Name the product in `routing.product`, and omit `routing.protocol`. For NATS, remove links until they form a tree.
+  Name the product in `routing.product`, and omit `routing.protocol`. For NATS, give the links of a cluster
+  `kind: route` and those between clusters `kind: gateway`, and remove leaf connections until they form a tree.
 mend: >-
   No automatic fix: momlint cannot know which product or links you will run.
 bad: |

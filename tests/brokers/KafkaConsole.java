@@ -9,6 +9,7 @@ import java.util.Properties;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -64,6 +65,7 @@ public class KafkaConsole {
             case "replicas" -> replicas(admin(address), arguments[0]);
             case "grant" -> grant(admin(address), arguments);
             case "topics" -> String.join(" ", admin(address).listTopics().names().get());
+            case "sizes" -> sizes(admin(address));
             case "settle" -> settle(admin(address), arguments[0], ids(arguments[1]));
             case "write" -> write(address, arguments[0], arguments[1]);
             case "read" -> read(address, arguments[0]);
@@ -92,6 +94,14 @@ public class KafkaConsole {
     private static String replicas(Admin admin, String topic) throws Exception {
         var partitions = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions();
         return partitions.stream().map(part -> part.replicas().stream().map(Node::id).toList()).toList().toString();
+    }
+
+    /** Returns {@code TOPIC=MESSAGES} for the first partition of each topic. */
+    private static String sizes(Admin admin) throws Exception {
+        Map<TopicPartition, OffsetSpec> wanted = new HashMap<>();
+        admin.listTopics().names().get().forEach(name -> wanted.put(new TopicPartition(name, 0), OffsetSpec.latest()));
+        var ends = admin.listOffsets(wanted).all().get().entrySet().stream();
+        return String.join(" ", ends.map(end -> end.getKey().topic() + "=" + end.getValue().offset()).toList());
     }
 
     /** Adds the ACL {@code RESOURCE-TYPE NAME PATTERN-TYPE USER HOST OPERATION EFFECT}, and waits until it applies. */

@@ -39,7 +39,13 @@ BAD = [
     "fifty-brokers/broker-17-without-tables.yaml",
 ]
 
-ESTATES = {"estates/routers.yaml": 2108, "estates/weather.yaml": 209, "retail/topology.yaml": 16}
+ESTATES = {
+    "designs/nats.yaml": 26,
+    "designs/kafka.yaml": 3,
+    "estates/routers.yaml": 2108,
+    "estates/weather.yaml": 209,
+    "retail/topology.yaml": 16,
+}
 
 #: See test_takeover.py, test_specifications.py, test_clients.py, test_sites.py, tests/analysers/custom_rules and
 #: tests/analysers/bridged/test_examples.py.

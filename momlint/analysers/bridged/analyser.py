@@ -466,8 +466,7 @@ class _BridgedAnalysis:
         from momlint.analysers.bridged.storage.durability import check_durability
         from momlint.analysers.bridged.storage.moved_backlogs import check_moved_backlogs
 
-        files = self.loaded.configuration
-        configured = files.link_durability() if files else {}
+        configured = self.loaded.link_durability()
         relay, durable = outcomes.relay, outcomes.listed.durable
         self.durable_routes, drafts = check_durability(relay, durable, configured, outcomes.cross_check, self.ledger)
         self.gaps += (self.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
@@ -479,8 +478,7 @@ class _BridgedAnalysis:
         """Return the findings about restarts. The stores that may lose messages make the result incomplete."""
         from momlint.analysers.bridged.storage.restarts import check_restarts
 
-        files = self.loaded.configuration
-        configured = files.link_durability() if files else {}
+        configured = self.loaded.link_durability()
         relay, durable = outcomes.relay, outcomes.listed.durable
         drafts, assumed = check_restarts(relay, durable, configured, outcomes.cross_check, self.ledger)
         self.assumed |= assumed

@@ -43,6 +43,8 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
         for position, entry in unused.items():
             if entry.given is None or entry.deny or entry.place in reported:
                 continue
+            if entry.place == arc.place:
+                continue  # the product has added this filter to a link without `topics`
             if relay.language.syntax in ("nats", "jms") and _is_catch_all(entry) and not entry.given.strip:
                 continue  # an implicit catch-all filter, which the user did not write
             if lines is None:

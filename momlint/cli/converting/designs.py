@@ -11,6 +11,7 @@ from momlint.base.shell_words import shell_path
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, write
 from momlint.cli.converting.importing import document_name, quoted
+from momlint.cli.converting.link_kinds import kind_lines
 from momlint.cli.converting.references import deployment_key
 from momlint.model.network.export import design_lines
 from momlint.readers.inputs.discovery.discover import STDIN
@@ -60,7 +61,8 @@ def import_designs(
             assert part.opened.deployment is not None
             key = deployment_key(part.opened.deployment, deployments, path, home, workspace)
             title = document_name(part, name, is_alone=len(selected) == 1)
-            documents.append("".join(design_lines(part.opened.joined[part.loaded.index], title, key, quoted)))
+            joined = part.opened.joined[part.loaded.index]
+            documents.append("".join(design_lines(joined, title, key, quoted, kind_lines(joined, quoted))))
     write("---\n".join(documents), output)
     return exits.OK
 

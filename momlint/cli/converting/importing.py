@@ -52,6 +52,7 @@ def import_files(
     selected = deployments(units, paths, topology)
     if label is not None:
         raise UsageError("--label is for graphs; these are broker configuration files")
+    from momlint.cli.converting.link_kinds import kind_lines
     from momlint.lint import Options
     from momlint.model.network.export import topology_lines
 
@@ -62,7 +63,7 @@ def import_files(
         joined = deployment.opened.joined[deployment.loaded.index]
         joined = joined._replace(network=replace(joined.network, problems=tuple(_problems(deployment))))
         title = document_name(deployment, name, is_alone=len(selected) == 1)
-        documents.append("".join(topology_lines(joined, title, quoted, codes)))
+        documents.append("".join(topology_lines(joined, title, quoted, codes, kind_lines(joined, quoted))))
         problems += joined.problems
     write("---\n".join(documents), output)
     for problem in problems[:_MAX_NOTES]:

@@ -21,7 +21,6 @@ class DesignedLink(NamedTuple):
     """A link of a design between two named brokers. `number` is its position among the links that a product gets."""
 
     number: int
-    id: str
     kind: KindName | None
     tail: str
     head: str
@@ -44,7 +43,11 @@ class DesignedLink(NamedTuple):
 
     def address(self, broker: str) -> Address:
         """Return the address under which the link reaches a broker."""
-        return Address(broker, broker, None, self.at)
+        if broker not in self.standbys:
+            return Address(broker, broker, None, self.at)
+        # A fault of one address must leave the others working, so each has a location of its own.
+        column = _IMPLIED + 1 + self.standbys.index(broker)
+        return Address(broker, broker, None, At(self.number, column, self.number, column))
 
 
 def link_number(span: Span) -> int:

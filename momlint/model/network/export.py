@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from momlint.findings import Severity
 from momlint.findings.masking import mask
@@ -19,17 +20,24 @@ from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source
 Quote = Callable[[str], str]
 
 
-def topology_lines(joined: Lowered, name: str, quote: Quote, codes: Mapping[str, str] | None = None) -> Iterator[str]:
+class KindLines(NamedTuple):
+    """The entries of ``links`` in the terms of a `product`, as lines of YAML."""
+
+    product: str
+    lines: Sequence[str]
+
+
+def topology_lines(
+    joined: Lowered, name: str, quote: Quote, codes: Mapping[str, str] | None = None, kinds: KindLines | None = None
+) -> Iterator[str]:
     """Yield the topology as YAML, with the source line of each link in a comment.
 
     Problems in the original files become ``findings``, and suppression comments become ``ignore``. `codes` maps rule
-    names to codes.
+    names to codes. `kinds` replaces the links.
     """
     yield "momlint: 1\n"
     yield f"name: {quote(name)}\n"
-    yield from _section(joined, "routing", quote)
-    yield from _section(joined, "brokers", quote)
-    yield from _section(joined, "links", quote)
+    yield from _network_lines(joined, quote, kinds)
     yield from _section(joined, "subscriptions", quote)
     # `findings` has no severity, so a refusal by another version of the broker would become an error.
     problems = [problem for problem in joined.problems if (problem.code, problem.severity) != ("MOM813", Severity.NOTE)]
@@ -53,14 +61,26 @@ def topology_lines(joined: Lowered, name: str, quote: Quote, codes: Mapping[str,
         yield f"  - {{code: {quote(code)}, about: {quote(where)}}}\n"
 
 
-def design_lines(joined: Lowered, name: str, deployment_key: str, quote: Quote) -> Iterator[str]:
+def design_lines(
+    joined: Lowered, name: str, deployment_key: str, quote: Quote, kinds: KindLines | None = None
+) -> Iterator[str]:
     """Yield the topology as a design of its deployment. The broker files keep their findings and suppressions."""
     yield "momlint: 1\n"
     yield f"name: {quote(name)}\n"
     yield deployment_key
     yield "design: true\n"
-    for section in ("routing", "brokers", "links"):
-        yield from _section(joined, section, quote)
+    yield from _network_lines(joined, quote, kinds)
+
+
+def _network_lines(joined: Lowered, quote: Quote, kinds: KindLines | None) -> Iterator[str]:
+    if kinds is None:
+        for section in ("routing", "brokers", "links"):
+            yield from _section(joined, section, quote)
+        return
+    yield f"routing: {{product: {kinds.product}}}\n"
+    yield from _section(joined, "brokers", quote)
+    yield "links:\n"
+    yield from kinds.lines
 
 
 def _silenced(joined: Lowered, codes: Mapping[str, str]) -> Iterator[tuple[str, str]]:
@@ -120,8 +140,13 @@ def _parts(node: Node) -> Iterator[tuple[str | None, Node]]:
 
 
 def _where(source: Source, node: Node) -> str:
-    file = re.sub(r"[^\w./@+-]", "_", source.file)
-    return f"{file}:{node.start_line + 1}"
+    return source_line(source.file, node.start_line)
+
+
+def source_line(file: str, line: int) -> str:
+    """Name a 0-based line of a file in a comment."""
+    printable = re.sub(r"[^\w./@+-]", "_", file)
+    return f"{printable}:{line + 1}"
 
 
 def _flow(node: Node, quote: Quote) -> str:

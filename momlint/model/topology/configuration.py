@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 if TYPE_CHECKING:
-    from momlint.findings import Problem
+    from momlint.findings import Problem, Span
     from momlint.model.facts.choices import AddressChoice, Choice
     from momlint.model.facts.clients import ClientHop
     from momlint.model.facts.distribution import LocatedDistribution
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from momlint.model.network.content import ContentNetwork
     from momlint.model.network.designed import DesignedLink
     from momlint.model.network.lowering import Lowered
+    from momlint.model.network.network import Network
     from momlint.model.topology.validation.validate import ValidatedDocument
     from momlint.source import Source
     from momlint.source.node_names import NodeNames
@@ -104,3 +106,16 @@ class LinkDesign(Protocol):
 
     def __call__(self, product: str, links: Sequence[DesignedLink], documents: Sequence[ValidatedDocument]) -> Lowered:
         """Return the network of the `links`, under the requirements of the `documents`."""
+
+
+class DesignedNetwork(NamedTuple):
+    """The network that a product has made of the links of a topology without configuration files."""
+
+    network: Network
+    #: The problems of the `network` that each finding stands for, by the finding's file and span.
+    faults: Mapping[tuple[str, Span], Sequence[Problem]]
+
+    @property
+    def assumed(self) -> dict[str, int]:
+        """Return the conditions that the product assumes, each with the number of links that need it."""
+        return dict(Counter(condition for link in self.network.all_links() for condition in link.route.assumes))

@@ -8,7 +8,7 @@ A `Place` is the path of an entry in a document. A `Draft` is a finding at a pla
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -17,7 +17,7 @@ from momlint.base.phrasing import phrase
 from momlint.compat.wording import rewritten
 from momlint.findings import Draft, Part, Place, Position, Problem, Related, Severity, SharedEntry, Span
 from momlint.model.topology.alike_includes import AlikeIncludes
-from momlint.model.topology.configuration import LinkDesign, LoweredConfiguration
+from momlint.model.topology.configuration import DesignedNetwork, LinkDesign, LoweredConfiguration
 from momlint.model.topology.files import IncludedFiles, directory, is_address, is_pattern, join
 from momlint.model.topology.requirements.required_messages import MessageFiles, reject_messages
 from momlint.model.topology.resolution.resolve import Resolver
@@ -34,6 +34,7 @@ from momlint.source import Document, ScalarNode, Source, inside
 from momlint.source.collector import collector_paused
 
 if TYPE_CHECKING:
+    from momlint.model.facts.durability import LinkDurability
     from momlint.model.network.content import ContentNetwork
     from momlint.model.topology.design import Design
     from momlint.model.topology.model import BrokerEntry
@@ -72,8 +73,8 @@ class LoadedTopology:
     origins: Origins = field(default_factory=Origins)
     #: What the file states about the brokers and links of `configuration`, if anything.
     design: Design | None = None
-    #: The conditions that the products assume for the links with a ``kind``, each with its number of links.
-    assumed: Mapping[str, int] = field(default_factory=dict)
+    #: What the product makes of the links with a ``kind``, unless the topology has a `configuration`.
+    designed: DesignedNetwork | None = None
 
     @property
     def content(self) -> ContentNetwork | None:
@@ -84,6 +85,14 @@ class LoadedTopology:
     def has_tables(self) -> bool:
         """Return whether a ``for_each`` repeats an entry for rows, or for the values of a mapping."""
         return any(checked.rows for checked in self.checked)
+
+    def link_durability(self) -> dict[str, LinkDurability]:
+        """Return what the broker configuration or the product says about the durability of each link, by link id."""
+        if self.designed is not None:
+            from momlint.model.network.durability import link_durability
+
+            return link_durability(self.designed.network)
+        return self.configuration.link_durability() if self.configuration else {}
 
     def source_of(self, place: Place) -> Source:
         """Return the source file that contains a topology entry."""
@@ -415,7 +424,7 @@ class Loader:
             )
             if loaded.topology is not None:
                 loaded.topology.distributions = files.distributions()
-        loaded.design, loaded.assumed = resolver.design, resolver.assumed
+        loaded.design, loaded.designed = resolver.design, resolver.designed
         has_messages = any(checked.messages for checked in self.checked)
         if has_messages and loaded.topology is not None and loaded.content is None:
             resolver.drafts += reject_messages(loaded.topology)

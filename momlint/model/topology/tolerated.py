@@ -27,6 +27,8 @@ class FailureLimit(NamedTuple):
     among: frozenset[int] | None = None
     #: The names in ``among``, for messages.
     names: tuple[str, ...] = ()
+    #: Whether `among` has all members of the clusters that share stores. Otherwise it has none of them.
+    has_members: bool = False
 
     @property
     def kind(self) -> ElementKind:
@@ -75,8 +77,8 @@ class ToleratedCase(NamedTuple):
 
     @property
     def members(self) -> int:
-        """Return the most members of clusters that fail one by one. ``among`` cannot select any."""
-        return self.brokers.most if self.brokers.among is None else 0
+        """Return the most members of clusters that fail one by one, where they share stores."""
+        return self.brokers.most if self.brokers.among is None or self.brokers.has_members else 0
 
     def covers_groups(self, groups: Collection[int]) -> bool:
         """Return whether some groups and sites may fail at once."""

@@ -19,6 +19,7 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc, Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.findings import Finding, Fix, Place, Span
+from momlint.model.topology.foreign_filters import fitting_forms
 from momlint.model.topology.rewriting import route_of
 from momlint.source.writer import Act, EditSite
 
@@ -231,29 +232,13 @@ class Sites:
 # Candidates by rule
 
 
-#: For each topic syntax, the translation of other syntaxes' wildcards into its own.
-_SIGNS = {
-    "mqtt": str.maketrans("*>", "+#"),
-    "amqp": str.maketrans("+>", "*#"),
-    "nats": str.maketrans("+#", "*>"),
-    "jms": str.maketrans("+#", "*>"),
-}
-
-
 def _of_syntax(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:
     """Yield fixes that convert a filter's wildcards and separators to the broker's syntax."""
-    language = sites.relay.language
     written = finding.data.get("filter")
-    table = _SIGNS.get(language.syntax)
-    if not isinstance(written, str) or table is None:
+    if not isinstance(written, str):
         return
-    other = "." if language.separator == "/" else "/"
-    for text in dict.fromkeys((written, written.replace(other, language.separator))):
-        words = [word.translate(table) if len(word) == 1 else word for word in text.split(language.separator)]
-        new = language.separator.join(words)
-        if new != written:
-            site = EditSite(finding.file, finding.span)
-            yield CandidateFix(number, (FixStep(site, "replace", (written, new)),))
+    for new in fitting_forms(written, sites.relay.language.syntax):
+        yield CandidateFix(number, (FixStep(EditSite(finding.file, finding.span), "replace", (written, new)),))
 
 
 def _of_cut_loop(sites: Sites, number: int, finding: Finding) -> Iterator[CandidateFix]:

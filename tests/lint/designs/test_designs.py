@@ -212,10 +212,10 @@ def test_an_extra_leaf_connection_is_an_error_although_it_never_stays_up(leaf, p
         ("brokers: 1, among: [a, f]", []),
         ("brokers: 1, among: [b, f]", ["MOM502 error"]),
         ("sites: 1", ["MOM502 error"]),
-        ("brokers: 1, among: [n1]", ["MOM102 error"]),
+        ("brokers: 1, among: [n1]", []),
     ],
 )
-def test_among_and_sites_work_beside_two_products_unless_they_select_a_cluster(tolerate, expected):
+def test_among_and_sites_work_beside_two_products(tolerate, expected):
     topics = REQUIRED.replace("topics: {", "topics: {u: {publishers: [e], subscribers: [n2]}, ")
     topology = f"{HEAD}{topics}brokers: {{b: {{site: west}}}}\nfailures: {{tolerate: {{{tolerate}}}}}\n"
     assert codes(checked(topology, CHAIN | NATS)) == expected

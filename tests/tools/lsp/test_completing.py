@@ -25,6 +25,8 @@ NAMES = DeclaredNames(["a", "b c"], ["t"], ["a--b c"], ["none"], ["duct"])
         ("topics:\n  t:\n    publishers: [", {"a", "b c"}, {"t"}),
         ("topics: {t: {pub", {"publishers", "subscribers"}, {"a"}),
         ("routing:\n  protocol: ", {"tables", "shortest-path", "relay"}, {"a"}),
+        ("routing:\n  product: ", {"kafka", "nats"}, {"a"}),
+        ("links:\n  - {between: [a, b], kind: ", {"route", "gateway", "leaf", "identity"}, {"a", "mosquitto"}),
         ("routing:\n  tables:\n    a:\n      ", {"a", "b c"}, {"protocol"}),
         ("brokers:\n  a: {transit: ", {"true", "false"}, {"a"}),
         ("failures:\n  colours:\n    x: [", {"a", "a--b c", "duct"}, {"none", "t"}),

@@ -130,6 +130,8 @@ class LinkEdits:
             return
         product = traits.product if traits else None
         link = self._relay.topology.links[arcs[group[0]].link]
+        if traits is None and link.kind is not None and link.connection is not None:
+            return  # The connection stands for a whole mesh, and no entry of `links` has its name.
         if traits:
             text = f"remove the connection {listed(self.names(group), _MAX_NAMES)}"
         elif link.connection:

@@ -70,7 +70,8 @@ def situations_of(relay: Relay) -> list[Situation]:
 def _outage_of(topology: Topology, case: ToleratedCase) -> Outage:
     """Return the failures of members that a case of ``tolerate`` covers.
 
-    It joins sites with groups. Resolution rejects ``among`` and ``sites`` if they select a cluster of several members.
+    It joins sites with groups. Resolution rejects ``sites`` if it selects a cluster of several members, and ``among``
+    if it selects only some of the members that share stores.
     """
     groups = tuple(
         RiskGroup(group.name, frozenset(group.members) | _processes(topology, group.brokers))

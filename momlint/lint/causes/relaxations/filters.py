@@ -70,7 +70,8 @@ class _Levels:
         return self.below(topic.split(self.separator)[:1])
 
 
-def _filters(entry: WrittenNode) -> list[_Filter]:
+def filters_in(entry: WrittenNode) -> list[_Filter]:
+    """Return the items of a link's ``topics``."""
     listed, filters = entry.value("topics"), []
     for item in getattr(listed, "items", ()):
         keyed = item.get("filter") if isinstance(item, MappingNode) else None
@@ -98,7 +99,7 @@ def _lost_topics(symptoms: Symptoms) -> list[_Wanted]:
 
 
 def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Relaxation]:
-    listed, filters = rated.entry.value("topics"), _filters(rated.entry)
+    listed, filters = rated.entry.value("topics"), filters_in(rated.entry)
     if not isinstance(listed, SequenceNode) or not filters:
         return
     for topic in dict.fromkeys(name for wanted in lost for name in wanted):
@@ -120,7 +121,7 @@ def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[R
 
 def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Relaxation]:
     """Yield the prefix that turns a lost topic into its name on arrival, or that another filter of the link has."""
-    filters = _filters(rated.entry)[:_MAX_FILTERS]
+    filters = filters_in(rated.entry)[:_MAX_FILTERS]
     for topic, arrival in lost:
         if not filters and topic != arrival and arrival.endswith(topic):
             renaming = f"[{{filter: {as_yaml(topic)}, add: {as_yaml(arrival.removesuffix(topic))}}}]"
@@ -176,7 +177,7 @@ def _carried_topics(symptoms: Symptoms, link_entry: WrittenNode) -> list[str]:
 
 
 def _narrower(rated: Rated, carried: Sequence[str], levels: _Levels) -> Iterator[Relaxation]:
-    filters = _filters(rated.entry)
+    filters = filters_in(rated.entry)
     if not filters and carried and len(carried) <= _MAX_FILTERS:
         narrow = "[" + ", ".join(map(as_yaml, carried)) + "]"
         yield from rated.raised(-1).setting(Tier.OMISSION, rated.entry.node, "topics", narrow)

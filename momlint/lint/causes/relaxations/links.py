@@ -13,6 +13,7 @@ from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.relaxations.slots import Slots
 from momlint.lint.causes.symptoms import Fault
 from momlint.lint.near_misses import NearMiss, Replacement
+from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
@@ -46,6 +47,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
             continue
         yield from _directions(rated, symptoms)
         yield from _keys_of_similar_entries(rated, symptoms)
+        yield from _other_kinds(rated, symptoms)
         if estate.is_bridged:
             yield from _hop_limits(rated, symptoms)
         if estate.is_bridged and Fault.LOSS in faults:
@@ -67,7 +69,13 @@ def _directions(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
         return
     first, second = files.text_at(file, tail.span), files.text_at(file, head.span)
     source = node.get("from") if isinstance(node, MappingNode) else None
-    if source is not None:
+    kind = rated.entry.value("kind")
+    if isinstance(kind, ScalarNode) and kind.text in LINK_KINDS and LINK_KINDS[kind.text].is_two_way:
+        if kind.text == "leaf":
+            swap = TextEdit(file, tail.span, second), TextEdit(file, head.span, first)
+            instruction = f"swap the ends, so that `{second}` dials `{first}`"
+            yield from rated.editing(Tier.SLIP, node.span, swap, instruction)
+    elif source is not None:
         span = Span(source.span.start, head.span.end) if source.key.start_line == head.start_line else source.span
         span = span if span.start < span.end else source.span
         if symptoms.estate.is_bridged and Fault.LOSS in symptoms.faults:
@@ -87,6 +95,19 @@ def _directions(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
             edit = TextEdit(file, ends.span, f"from: {start}{separator}to: {end}")
             instruction = f"make the link one-way, with `from: {start}` and `to: {end}`"
             yield from rated.editing(Tier.OMISSION, ends.span, (edit,), instruction)
+
+
+def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Give a Kafka link the other way to name topics, and make a NATS leaf connection a gateway."""
+    node, kind = rated.entry.node, rated.entry.value("kind")
+    written = kind.text if isinstance(kind, ScalarNode) else None
+    if written == "identity":
+        yield from rated.removing(Tier.OMISSION, node, "kind", "a copy may have the name of its source as a prefix")
+    elif written == "leaf" and Fault.EXCESS in symptoms.faults:
+        yield from rated.setting(Tier.OMISSION, node, "kind", "gateway", "the ends are clusters of one supercluster")
+    elif symptoms.estate.topology.product == "kafka" and Fault.LOSS in symptoms.faults:
+        proviso = "MirrorMaker keeps the topic names (otherwise the requirement needs `arrives_as`)"
+        yield from rated.setting(Tier.OMISSION, node, "kind", "identity", proviso)
 
 
 def _swapped_names(file: str, tail: Node, head: Node) -> NearMiss | None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from momlint.findings.root_causes import TextEdit
-from momlint.lint.causes.relaxations import brokers, cells, filters, links, numbers, selectors
+from momlint.lint.causes.relaxations import brokers, cells, filters, links, numbers, selectors, syntaxes
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.symptoms import Fault
 from momlint.lint.near_misses import Clues
@@ -28,6 +28,7 @@ _MAX_SPELLINGS: Final = 4
 def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding], corrector: Corrector) -> list[Relaxation]:
     """Return each relaxation once, by tier and rating."""
     relaxations = [*cells.missed_cells(symptoms, findings), *_spellings(symptoms, findings, corrector)]
+    relaxations += syntaxes.relaxations(symptoms, findings)
     topology = symptoms.estate.topology
     # Without requirements, any edit that stops the messages would seem to repair a loop.
     states_all_traffic = bool(topology.topics or topology.subscriptions) and not topology.partial_topics

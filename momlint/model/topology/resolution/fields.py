@@ -92,7 +92,8 @@ def _bridged_fields(context: ResolutionContext, *, has_routers: bool) -> dict[st
         for position, link in enumerate(model.links or ()):
             path: Path = ("links", context.source_index(number, ("links",), position))
             for key in BRIDGED_KEYS["links"]:
-                if getattr(link, key) not in (None, False):
+                # A `kind` without its product, or beside another protocol, has a finding about `routing`.
+                if key != "kind" and getattr(link, key) not in (None, False):
                     uses.setdefault(f"{key} of links", []).append(Place(number, (*path, key), "key"))
         for field_name, place in _bridged_fields_of_topics(context, number, model):
             uses.setdefault(field_name, []).append(place)

@@ -7,7 +7,6 @@ link keeps the place, the latency and the availability of the written one.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final, TypeAlias
@@ -18,13 +17,14 @@ from momlint.model.facts.choices import ChoiceCause
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.designed import DesignedLink, is_implied, link_number
 from momlint.model.network.protocols import translated
+from momlint.model.topology.configuration import DesignedNetwork
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.resolution.bridged import with_valid_filters
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.kinds import KindCheck
 from momlint.model.topology.resolution.links import Links
-from momlint.model.topology.resolved import Link, LinkFilter
+from momlint.model.topology.resolved import NOWHERE, Link, LinkFilter
 from momlint.model.topology.syntaxes import Syntax
 from momlint.model.topology.validation.validate import changed, check_document
 
@@ -39,6 +39,8 @@ Locate: TypeAlias = Callable[[Place], tuple[str, Span, tuple[Span, ...]]]
 
 #: The keys with which a written link overrides what its product does.
 _OVERRIDES: Final = frozenset({"durable", "returns"})
+#: The rules about a link that the product cannot run at all. A cycle has the same effect as in configuration files.
+_WITHOUT_LINK: Final = ("MOM206", "MOM813")
 #: The advice in the terms of a design, for the reasons whose own advice names the settings of a product.
 _ADVICE: Final = {
     "leaf-cycle": "leaf connections must form a tree: remove one, or list a standby hub under `alternatives`",
@@ -64,7 +66,7 @@ class LoweredLink:
 class KindLowering:
     """Lowers the links of one topology.
 
-    Afterwards, `guard` is the product's loop prevention, and `assumed` counts the links that need each condition.
+    Afterwards, `guard` is the product's loop prevention, and `designed` has its network.
     """
 
     def __init__(
@@ -85,8 +87,9 @@ class KindLowering:
         self.guard: Guard | None = None
         #: The links that the product is lowering, by their `DesignedLink.number`.
         self._written: Sequence[Link] = ()
-        self.assumed: Counter[str] = Counter()
+        self.designed: DesignedNetwork | None = None
         self.has_mistakes = False
+        self._causes: dict[ChoiceCause, ChoiceCause] = {}
 
     def replace_links(self) -> None:
         """Lower the links of a topology that has no configuration files."""
@@ -106,8 +109,7 @@ class KindLowering:
     def lower(self, written: Sequence[Link], *, is_compared: bool) -> dict[Place, LoweredLink]:
         """Return what each of the `written` links with a kind becomes. A link with a mistake becomes nothing.
 
-        If the result `is_compared` with deployed links, it omits what the design does not state: the short cuts for
-        paths of several links, the hop limits and the durability.
+        If the result `is_compared` with deployed links, it omits the short cuts for paths of several links.
         """
         with_kind = [link for link in written if self._check.kind_of(link) is not None]
         lowered = {link.place: LoweredLink(link.place) for link in with_kind}
@@ -121,15 +123,25 @@ class KindLowering:
         for product, links in by_product.items():
             self._written = [with_valid_filters(self._context, self._syntax(product), link) for link in links]
             designed = [self._designed(number, product) for number in range(len(links))]
-            network = self._link_design(product, designed, self._check.documents)
-            self._report(network.problems)
-            for route, link in self._links_of(network):
+            joined = self._link_design(product, designed, self._check.documents)
+            self.designed = DesignedNetwork(joined.network, self._report(joined.problems))
+            for route, link in self._links_of(joined):
                 if not is_compared:
                     self._add(route, link, lowered)
                 elif not route.is_shortcut:
-                    durable = self._check.entries[link.place].durable
-                    self._add(route, replace(link, max_hops=None, durable=durable), lowered)
+                    self._add(route, self._as_stated(route, link), lowered)
         return lowered
+
+    def _as_stated(self, route: Route, link: Link) -> Link:
+        """Remove what the design does not state, such as a hop limit, learnt standbys and a discovered link's kind."""
+        listed = {self._brokers.index[address.host] for address in route.addresses()}
+        alternatives = []
+        for end, standbys in link.alternatives:
+            if stated := tuple(standby for standby in standbys if standby in listed):
+                alternatives.append((end, stated))
+        durable = self._check.entries[link.place].durable
+        kind = None if is_implied(route.at) else link.kind
+        return replace(link, kind=kind, max_hops=None, durable=durable, alternatives=tuple(alternatives))
 
     def _lose_links(self) -> None:
         self.has_mistakes = True
@@ -153,7 +165,6 @@ class KindLowering:
                 allowed.append(text)
         return DesignedLink(
             number=number,
-            id=link.id,
             kind=self._check.entries[link.place].kind,
             tail=brokers[link.tail].id,
             head=brokers[link.head].id,
@@ -172,10 +183,13 @@ class KindLowering:
             route = routes[entry.id]
             written = self._written[link_number(route.at.span)]
             own_entry = self._check.entries[written.place]
-            entry.durable = {"kept": True, "lost": False}.get(route.durability.state)
+            if route.durability.state == "kept":  # For any other state, the network gives the reason too.
+                entry.durable = True
             overrides = {key: getattr(own_entry, key) for key in own_entry.model_fields_set & _OVERRIDES}
             stated = changed(entry, kind=route.kind, **overrides)
-            yield route, resolver.link_of(stated, written.place, index[entry.source], index[entry.target])
+            # At the written place, the lists of the entry would get the positions of the written lists.
+            link = resolver.link_of(stated, NOWHERE, index[entry.source], index[entry.target])
+            yield route, replace(link, place=written.place)
 
     def _entries_of(self, lowered: Lowered) -> Iterator[LinkEntry]:
         """Yield the links of a network's documents, and keep its loop prevention."""
@@ -196,39 +210,49 @@ class KindLowering:
             parts += (self._written[link_number(address.at.span)] for address in route.addresses())
         for part in parts:
             lowered[part.place].connection = written.place
-        if not is_implied(route.at):
+        if any(map(_has_measures, parts)) and not is_implied(route.at):
             link = _with_measures(link, parts)
         choice = link.choice and link.choice._replace(causes=tuple(map(self._cause, link.choice.causes)))
+        if link.connection is None:  # No connection joins the directions, so each is a link like a written one.
+            link = replace(link, id=written.id if written.one_way else route.id)
         link = replace(
             link,
-            id=written.id if written.one_way else link.id,
             filters=link.filters and tuple(_located(entry, written) for entry in link.filters),
             choice=choice,
             address_choices=tuple(pick._replace(cause=self._cause(pick.cause)) for pick in link.address_choices),
         )
         lowered[written.place].links.append(link)
-        self.assumed.update(route.assumes)
 
     def _cause(self, cause: ChoiceCause) -> ChoiceCause:
-        location = cause.location and self._locate(self._place(cause.location[1]))[:2]
-        return cause._replace(location=location, advice=_ADVICE.get(reason_of(cause.reason), cause.advice))
+        """Return the cause of a choice at its written link. The links of one connection share the result."""
+        if cause not in self._causes:
+            location = cause.location and self._locate(self._place(cause.location[1]))[:2]
+            advice = _ADVICE.get(reason_of(cause.reason), cause.advice)
+            self._causes[cause] = cause._replace(location=location, advice=advice)
+        return self._causes[cause]
 
     def _place(self, span: Span) -> Place:
         return self._written[link_number(span)].place
 
-    def _report(self, problems: Sequence[Problem]) -> None:
-        """Report the faults that the product has found, once for each written entry."""
-        reported = set()
+    def _report(self, problems: Sequence[Problem]) -> dict[tuple[str, Span], list[Problem]]:
+        """Report the faults that the product has found, once for each written entry. See `DesignedNetwork.faults`."""
+        by_entry: dict[tuple[str, Place], list[Problem]] = {}
         for problem in problems:
-            place, reason = self._place(problem.span), reason_of(problem.message)
-            self._lose_links()
-            if (reason, self._context.origins.written(place)) in reported:
-                continue
-            reported.add((reason, self._context.origins.written(place)))
-            related = [RelatedDraft(self._place(other.span), other.message) for other in problem.related]
-            help_ = _ADVICE.get(reason, problem.help)
-            draft = Draft(problem.code, place, problem.message, help_, related=related, label=problem.label)
-            self._context.drafts.append(draft)
+            entry = self._context.origins.written(self._place(problem.span))
+            by_entry.setdefault((reason_of(problem.message), entry), []).append(problem)
+        faults: dict[tuple[str, Span], list[Problem]] = {}
+        for (reason, _), alike in by_entry.items():
+            first, place = alike[0], self._place(alike[0].span)
+            related = [RelatedDraft(self._place(other.span), other.message) for other in first.related]
+            help_ = _ADVICE.get(reason, first.help)
+            self._context.drafts.append(
+                Draft(first.code, place, first.message, help_, related=related, label=first.label)
+            )
+            faults.setdefault(self._locate(place)[:2], []).extend(alike)
+            self.has_mistakes = True
+            if first.code in _WITHOUT_LINK:
+                self._lose_links()
+        return faults
 
 
 def _without_repeats(links: Sequence[Link], entries: Mapping[Place, LinkEntry]) -> Iterator[Link]:
@@ -251,6 +275,10 @@ def _located(entry: LinkFilter, written: Link) -> LinkFilter:
         if (own.filter, own.deny) == (entry.filter, entry.deny):
             return entry._replace(place=own.place)
     return entry._replace(place=written.place if entry.deny else written.place.below("topics"))
+
+
+def _has_measures(link: Link) -> bool:
+    return bool(link.has_latency or link.latency_ms or link.latency_ms_back) or link.availability is not None
 
 
 def _with_measures(link: Link, written: Sequence[Link]) -> Link:

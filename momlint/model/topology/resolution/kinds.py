@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.forwarding import DEFAULT_KINDS, LINK_KINDS, LinkKind, is_deployed
+from momlint.model.topology.foreign_filters import fitting_forms, matches_no_mirrored_topic
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolved import Link
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS
@@ -117,10 +118,18 @@ def _filter_mistakes(link: Link, kind: LinkKind) -> Iterator[tuple[Place, _Mista
                 message = phrase("kind-decides-names", noun=kind.noun)
                 yield entry.place.below(key).key, _Mistake("MOM102", message, _renaming_help(link, key))
                 break
+        if kind.product == "kafka" and matches_no_mirrored_topic(entry.filter):
+            yield entry.place, _foreign_filter(entry.filter)
         if entry.deny and has_allowed:
             message = phrase("kind-denies-first", noun=kind.noun)
             yield entry.place, _Mistake("MOM102", message, "move this filter above those without `deny`")
         has_allowed = has_allowed or not entry.deny
+
+
+def _foreign_filter(text: str) -> _Mistake:
+    form = next(fitting_forms(text, "kafka"), None)
+    help_ = "`*` stands for any text, and a regular expression goes between slashes"
+    return _Mistake("MOM102", phrase("kind-foreign-filter", filter=text), f"write `{form}`: {help_}" if form else help_)
 
 
 def _renaming_help(link: Link, key: str) -> str:

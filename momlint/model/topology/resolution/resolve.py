@@ -49,7 +49,7 @@ from momlint.model.topology.validation.validate import WITHOUT_BROKERS, Validate
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
-    from momlint.model.topology.configuration import LinkDesign
+    from momlint.model.topology.configuration import DesignedNetwork, LinkDesign
     from momlint.model.topology.design import Design
     from momlint.model.topology.resolution.kind_lowering import KindLowering, Locate
     from momlint.model.topology.resolved_tables import TableRow
@@ -78,8 +78,7 @@ class Resolver:
         self._completing = len(documents) if completing is None else completing
         self.drafts = self._context.drafts
         self.design: Design | None = None
-        #: See `momlint.model.topology.load.LoadedTopology.assumed`.
-        self.assumed: Mapping[str, int] = {}
+        self.designed: DesignedNetwork | None = None
         #: The loop prevention that linking gives the links with a ``kind``.
         self._product_guard: Guard | None = None
         self._linking: tuple[LinkDesign, Locate] | None = None
@@ -142,7 +141,7 @@ class Resolver:
         recovery = RecoveryResolver(context, brokers, scenarios)
         recovery_rows, recovery_file = recovery.resolve(self._directories, colours)
         takeover, takeover_places = resolve_takeover(context, brokers)
-        tolerate, sites = resolve_tolerate(context, brokers, len(scenarios.groups))
+        tolerate, sites = resolve_tolerate(context, brokers, len(scenarios.groups), clusters)
         topology = Topology(
             name=next((model.name for _, model in context.models if model.name), self._default_name),
             brokers=brokers.declared,
@@ -255,7 +254,7 @@ class Resolver:
         links.resolve(context.models)
         if kinds is not None:
             kinds.replace_links()
-            self._product_guard, self.assumed = kinds.guard, kinds.assumed
+            self._product_guard, self.designed = kinds.guard, kinds.designed
 
     def _resolve_tables(self, brokers: BrokerResolver, *, withdraws: bool) -> list[TableRow]:
         if not any(model.routing and model.routing.tables for _, model in self._context.models):

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
+from momlint.model.facts.stores import Cluster
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Broker, Group, Tolerate, Topology
@@ -17,7 +18,7 @@ _SECTION = "failures.tolerate"
 
 
 def resolve_tolerate(
-    context: ResolutionContext, brokers: BrokerResolver, groups: int
+    context: ResolutionContext, brokers: BrokerResolver, groups: int, clusters: Sequence[Cluster]
 ) -> tuple[Tolerate | None, list[Group]]:
     """Return the requirement, or None if there is none, and the sites that it may fail.
 
@@ -36,7 +37,8 @@ def resolve_tolerate(
         first = place
         if any(entry.sites for _, entry in model.failures.tolerated_cases()):
             sites = _sites_of(brokers.declared)
-        requirement = _requirement(context, brokers, model.failures, place, range(groups, groups + len(sites)))
+        numbers = range(groups, groups + len(sites))
+        requirement = _requirement(context, brokers, model.failures, place, numbers, clusters)
     requirement = _with_domains(context, requirement)
     has_unprotected = any(model.failures and model.failures.unprotected for _, model in context.models)
     if has_unprotected or "failures.unprotected" in context.incomplete:
@@ -60,7 +62,12 @@ def _sites_of(brokers: Sequence[Broker]) -> list[Group]:
 
 
 def _requirement(
-    context: ResolutionContext, brokers: BrokerResolver, failures: FailuresEntry, place: Place, sites: range
+    context: ResolutionContext,
+    brokers: BrokerResolver,
+    failures: FailuresEntry,
+    place: Place,
+    sites: range,
+    clusters: Sequence[Cluster],
 ) -> Tolerate:
     """Resolve the ``tolerate`` at `place`. `sites` holds the indices of the sites among the groups."""
     entries = []
@@ -73,7 +80,7 @@ def _requirement(
                 key_places.setdefault(key, Place(place.document, (*path, key), "key"))
         case = ToleratedCase(
             FailureLimit("link", entry.links),
-            _broker_limit(context, brokers, entry, Place(place.document, (*path, "among"), "key")),
+            _broker_limit(context, brokers, entry, Place(place.document, (*path, "among"), "key"), clusters),
             FailureLimit("group", entry.groups, frozenset(range(sites.start)) if sites else None),
             FailureLimit("site", entry.sites, frozenset(sites)),
         )
@@ -99,7 +106,7 @@ def _requirement(
 
 
 def _broker_limit(
-    context: ResolutionContext, brokers: BrokerResolver, entry: TolerateEntry, place: Place
+    context: ResolutionContext, brokers: BrokerResolver, entry: TolerateEntry, place: Place, clusters: Sequence[Cluster]
 ) -> FailureLimit:
     """Resolve ``brokers`` and the ``among`` at `place`."""
     if entry.among is None:
@@ -114,7 +121,11 @@ def _broker_limit(
         found = [brokers.look_up(entry.among, place.document, place.path, "value")]
     else:
         found = []
+        servers = _servers_by_cluster(clusters)
         for position, name in enumerate(entry.among):
+            if name in servers and name not in brokers.index:
+                found += (brokers.index[server] for server in servers[name])
+                continue
             path = (*place.path, context.source_index(place.document, place.path, position))
             found.append(brokers.look_up(name, place.document, path))
     if None in found:
@@ -122,21 +133,42 @@ def _broker_limit(
     named = [brokers.declared[number] for number in dict.fromkeys(found) if number is not None]
     # A process fails with all its virtual hosts.
     among = frozenset(number for broker in named for number in brokers.failing_with(broker.host or broker.id))
-    return FailureLimit("broker", entry.brokers, among, tuple(broker.id for broker in named))
+    names = {brokers.declared[number].id for number in among}
+    has_members = any(not names.isdisjoint(cluster.nodes) for cluster in _sharing_stores(clusters))
+    return FailureLimit("broker", entry.brokers, among, tuple(broker.id for broker in named), has_members)
+
+
+def _servers_by_cluster(clusters: Sequence[Cluster]) -> Mapping[str, Sequence[str]]:
+    if not clusters:
+        return {}
+    from momlint.model.topology.design import servers_by_cluster
+
+    return servers_by_cluster(clusters)
+
+
+def _sharing_stores(clusters: Sequence[Cluster]) -> Iterator[Cluster]:
+    """Yield the clusters in which the failure of one member can do more than stop that member's own broker."""
+    for cluster in clusters:
+        has_stores = cluster.stores or cluster.own_stores or cluster.quorum or cluster.default_topic
+        are_separate = all(member.broker for member in cluster.members) and not cluster.standbys
+        if len(cluster.members) > 1 and (has_stores or not are_separate):
+            yield cluster
 
 
 def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> None:
     """Report MOM102 for ``among`` and ``sites`` in a topology whose checks cannot apply them."""
     if topology.tolerate is None:
         return
-    for key, selected in _selected(topology, topology.tolerate).items():
-        cluster = _first_cluster(topology, selected)
+    for key in [key for key in ("among", "sites") if key in topology.tolerate.key_places]:
+        help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
         if "sites" in context.section_places:
             message = phrase("tolerate-key-unsupported", key=key, what="a topology with a `sites` section")
             help_ = "remove the key"
-        elif cluster is not None:
+        elif key == "sites" and (cluster := _cluster_in_a_site(topology)) is not None:
             message = phrase("tolerate-key-selects-cluster", key=key, cluster=cluster)
-            help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
+        elif key == "among" and (cluster := _cluster_left_out(topology, topology.tolerate)) is not None:
+            message = phrase("among-splits-stores", cluster=cluster)
+            help_ = f"add `{cluster}` to `among`, or {help_}"
         else:
             continue
         context.drafts.append(Draft("MOM102", topology.tolerate.key_places[key], message, help_))
@@ -144,20 +176,26 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
         topology.tolerate = replace(topology.tolerate, links=0, brokers=0, groups=0, alternatives=())
 
 
-def _selected(topology: Topology, tolerate: Tolerate) -> dict[str, set[int]]:
-    """Return the brokers that ``among`` and ``sites`` may fail, for each of these keys that is used."""
-    selected = {
-        "among": {broker for case in tolerate.cases for broker in case.brokers.among or ()},
-        "sites": {broker for group in topology.groups if group.noun == "site" for broker in group.brokers},
-    }
-    return {key: brokers for key, brokers in selected.items() if key in tolerate.key_places}
-
-
-def _first_cluster(topology: Topology, brokers: set[int]) -> str | None:
-    """Return the name of a cluster that has several members and runs one of some brokers, or None."""
-    names = {topology.brokers[broker].id for broker in brokers}
+def _cluster_in_a_site(topology: Topology) -> str | None:
+    """Return the name of a cluster that has several members and runs a broker of a site, or None."""
+    sites = (group for group in topology.groups if group.noun == "site")
+    names = {topology.brokers[broker].id for site in sites for broker in site.brokers}
     clusters = (cluster for cluster in topology.clusters if len(cluster.members) > 1)
     return next((cluster.name for cluster in clusters if not names.isdisjoint(cluster.nodes)), None)
+
+
+def _cluster_left_out(topology: Topology, tolerate: Tolerate) -> str | None:
+    """Return the name of a cluster with stores of which an ``among`` selects too little, or None.
+
+    The check of the stores has one number of failed members for all clusters, so a case must select all or none.
+    """
+    for case in tolerate.cases:
+        if case.brokers.has_members:
+            names = {topology.brokers[broker].id for broker in case.brokers.among or ()}
+            for cluster in _sharing_stores(topology.clusters):
+                if not names.issuperset(cluster.nodes):
+                    return cluster.name
+    return None
 
 
 def _with_domains(context: ResolutionContext, requirement: Tolerate | None) -> Tolerate | None:

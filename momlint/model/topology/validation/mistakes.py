@@ -14,6 +14,7 @@ from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
 from momlint.model.topology.validation.corrected import corrected, is_unquoted_variable
 from momlint.model.topology.validation.examples import value_help
 from momlint.model.topology.validation.nearest import did_you_mean
+from momlint.model.topology.validation.other_words import advice_for_word
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
 from momlint.model.topology.validation.slots import home_of, known_fields, slot
 from momlint.model.topology.validation.unknown_keys import MeantKey, UnknownKey, meant_key
@@ -217,6 +218,9 @@ class Mistakes:
         if kind == "literal_error" and isinstance(node, ScalarNode):
             words = [word.strip("'") for word in str(detail["ctx"]["expected"]).replace(" or ", ", ").split(", ")]
             hint = did_you_mean(node.text, words)
+            if (advice := advice_for_word(path, node.text, is_misspelt=bool(hint))) is not None:
+                message = phrase("wrong-type", label=self.label(path), takes=expected.takes, found=found, hint="")
+                return Place(self.document, place_path, "value"), message, advice
         takes = expected.takes or phrase("another-kind")
         if kind in _NUMBERS:
             why, help_ = _NUMBERS[kind]

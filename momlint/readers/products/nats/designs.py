@@ -29,7 +29,8 @@ def servers_of(links: Sequence[DesignedLink]) -> Sequence[BrokerBuilder]:
     design.add_routes([link for link in links if link.kind == "route"])
     design.add_gateways([link for link in links if link.kind == "gateway"])
     design.add_remotes([link for link in links if link.kind == "leaf"])
-    return [*design.servers.values()]
+    # The order decides which remote closes a cycle, and a folder of configuration files is read in this one.
+    return [design.servers[name] for name in sorted(design.servers)]
 
 
 class _Design:

@@ -1,0 +1,143 @@
+"""Writes the links of NATS clusters with ``kind``, in place of a link for each pair of servers and direction.
+
+The result is used only if linking it gives the same links as the configuration files. Imports between accounts, streams
+and mappings therefore keep the long form.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import combinations, product
+from typing import NamedTuple
+
+from momlint.base.components import connected
+from momlint.model.facts.forwarding import KindName
+from momlint.model.network.designed import DesignedLink
+from momlint.model.network.export import KindLines, Quote, source_line
+from momlint.model.network.lowering import Lowered
+from momlint.model.network.network import Link, Network
+from momlint.readers.inputs.topology_files.designed_links import link_design
+
+_PRODUCT = "nats"
+
+
+class _Entry(NamedTuple):
+    """An entry of ``links`` that joins each of its `first` ends with each of its `second` ends."""
+
+    kind: KindName
+    first: Sequence[str]
+    second: Sequence[str]
+    #: The configured link whose line the entry names.
+    source: Link
+    standbys: tuple[str, ...] = ()
+    allowed: tuple[str, ...] | None = None
+    denied: tuple[str, ...] = ()
+
+
+def kind_lines(joined: Lowered, quote: Quote) -> KindLines | None:
+    """Return the links of a network with routes or gateways, or None if ``kind`` cannot state them."""
+    links = [link for link in joined.network.all_links() if not link.route.is_shortcut]
+    kinds = {link.route.kind for link in links}
+    if not kinds <= {"route", "gateway", "leaf"} or kinds <= {"leaf"}:
+        return None
+    # `ignore` finds a suppressed link by the comment on its own line.
+    if any(source.suppressions for source in joined.sources):
+        return None
+    leaves = [_leaf(link, joined.network) for link in links if link.route.kind == "leaf" and link.route.outward]
+    entries = [*_meshes(links), *leaves]
+    designed = link_design(_PRODUCT, [*_designed_links(entries)], ())
+    if designed.problems or not _are_alike(joined.network, designed.network):
+        return None
+    return KindLines(_PRODUCT, [_line(entry, quote) for entry in entries])
+
+
+def _meshes(links: Sequence[Link]) -> Iterator[_Entry]:
+    """Yield an entry for each cluster of several servers, and one for each two clusters that gateways join."""
+    routes = [link for link in links if link.route.kind == "route"]
+    gateways = [link for link in links if link.route.kind == "gateway"]
+    servers = dict.fromkeys(end for link in (*routes, *gateways) for end in (link.tail, link.head))
+    cluster_of: dict[str, tuple[str, ...]] = {}
+    for cluster in connected(servers, [(link.tail, link.head) for link in routes]):
+        cluster_of.update(dict.fromkeys(cluster, tuple(sorted(cluster))))
+    entries: dict[frozenset[tuple[str, ...]], _Entry] = {}
+    for link in (*routes, *gateways):
+        first, second = cluster_of[link.tail], cluster_of[link.head]
+        entry = _Entry("route" if first == second else "gateway", first, second, link)
+        entries.setdefault(frozenset((first, second)), entry)
+    yield from entries.values()
+
+
+def _leaf(link: Link, network: Network) -> _Entry:
+    """Return the entry for a leaf node's link to its hub."""
+    remote = link.route.remote
+    names = (network.peers.name_at(link.owner, address, remote.key) for address in remote.addresses)
+    hubs = [*dict.fromkeys(filter(None, names))] or [link.head]
+    entry = _Entry("leaf", [link.tail], hubs[:1], link, standbys=tuple(hubs[1:]))
+    if link.address_choices:
+        entry = _Entry("leaf", [link.tail], link.address_choices[0].brokers, link)
+    allowed = tuple(rule.pattern for rule in link.route.filters if not rule.denied)
+    # The linker ends a list of allowed subjects with a filter that denies the rest.
+    denied = tuple(rule.pattern for rule in link.route.filters if rule.denied and rule.pattern != ">")
+    return entry if (allowed, denied) == ((">",), ()) else entry._replace(allowed=allowed, denied=denied)
+
+
+def _designed_links(entries: Sequence[_Entry]) -> Iterator[DesignedLink]:
+    number = 0
+    for entry in entries:
+        pairs = combinations(entry.first, 2) if entry.kind == "route" else product(entry.first, entry.second)
+        for tail, head in pairs:
+            yield DesignedLink(
+                number=number,
+                kind=entry.kind,
+                tail=tail,
+                head=head,
+                one_way=False,
+                standbys=entry.standbys,
+                allowed=entry.allowed,
+                denied=entry.denied,
+            )
+            number += 1
+
+
+def _are_alike(configured: Network, designed: Network) -> bool:
+    """Return whether two networks have the same links, and the same split-horizon groups at each broker."""
+    connections: list[dict[object, str | None]] = []
+    for network in (configured, designed):
+        by_behaviour = {_behaviour(link): link.route.connection for link in network.all_links()}
+        if len(by_behaviour) < sum(map(len, network.links.values())):
+            return False
+        connections.append(by_behaviour)
+    if connections[0].keys() != connections[1].keys():
+        return False
+    # The accounts of a server share a group, but no link joins them.
+    partners: dict[tuple[object, ...], set[str | None]] = defaultdict(set)
+    for link in configured.all_links():
+        own, other = link.route.connection, connections[1][_behaviour(link)]
+        for end in (link.tail, link.head, *link.alternatives):
+            partners["configured", end, own].add(other)
+            partners["designed", end, other].add(own)
+    return all(len(names) == 1 for names in partners.values())
+
+
+def _behaviour(link: Link) -> tuple[object, ...]:
+    route = link.route
+    filters = tuple((rule.pattern, rule.denied, rule.strip, rule.add, rule.to) for rule in route.filters)
+    picks = frozenset(frozenset(choice.brokers) for choice in link.address_choices)
+    is_optional = route.choice is not None
+    return route.kind, route.outward, link.tail, link.head, filters, frozenset(link.alternatives), picks, is_optional
+
+
+def _line(entry: _Entry, quote: Quote) -> str:
+    def listed(names: Sequence[str]) -> str:
+        return f"[{', '.join(map(quote, names))}]"
+
+    ends = (quote(names[0]) if len(names) == 1 else listed(names) for names in (entry.first, entry.second))
+    fields = [f"between: [{', '.join(ends)}]", f"kind: {entry.kind}"]
+    if entry.standbys:
+        fields.append(f"alternatives: {{{quote(entry.second[0])}: {listed(entry.standbys)}}}")
+    if entry.allowed is not None:
+        denied = [f"{{filter: {quote(subject)}, deny: true}}" for subject in entry.denied]
+        fields.append(f"topics: [{', '.join([*denied, *map(quote, entry.allowed)])}]")
+    at = entry.source.route.at
+    return f"  - {{{', '.join(fields)}}}  # {source_line(entry.source.owner.file_of(at), at.line)}\n"

@@ -1,0 +1,57 @@
+"""Rewrites a topic filter that is written for another product, such as ``plant/#`` for NATS or ``.*`` for Kafka."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.base.regex import ALPHABET, expression_in
+from momlint.model.topology.syntaxes import SEPARATORS, Syntax
+
+#: For each syntax, its own wildcards in place of those of the others.
+_SIGNS: Final = {
+    "mqtt": str.maketrans("*>", "+#"),
+    "amqp": str.maketrans("+>", "*#"),
+    "nats": str.maketrans("+#", "*>"),
+    "jms": str.maketrans("+#", "*>"),
+    "kafka": str.maketrans("+#>", "***"),
+}
+#: The parts of a regular expression that a Kafka filter can state too.
+_GLOBS: Final = {r"\.": ".", ".*": "*", ".+": "?*"}
+_GLOB_SIGNS: Final = frozenset(ALPHABET + "*?")
+
+
+def fitting_forms(text: str, syntax: Syntax) -> Iterator[str]:
+    """Yield the filters in `syntax` that a text may stand for: first with its own separators, then with others."""
+    if syntax == "kafka":
+        if expression_in(text) is None and (form := _for_kafka(text)) != text:
+            yield form
+        return
+    separator = SEPARATORS[syntax]
+    other = "." if separator == "/" else "/"
+    for candidate in dict.fromkeys((text, text.replace(other, separator))):
+        if (form := _with_own_wildcards(candidate, syntax)) != text:
+            yield form
+
+
+def matches_no_mirrored_topic(text: str) -> bool:
+    """Return whether a Kafka filter has a sign that no topic has, or only fits the internal topics of Kafka."""
+    return expression_in(text) is None and (text.startswith(".") or not _GLOB_SIGNS.issuperset(text))
+
+
+def _with_own_wildcards(text: str, syntax: Syntax) -> str:
+    separator = SEPARATORS[syntax]
+    words = [word.translate(_SIGNS[syntax]) if len(word) == 1 else word for word in text.split(separator)]
+    return separator.join(words)
+
+
+def _for_kafka(text: str) -> str:
+    """Read a text as an item of MirrorMaker's ``topics``, or else as the filter of a protocol with levels."""
+    expression = re.sub(r"\s*,\s*", "|", text)
+    glob = re.sub(r"\\\.|\.[*+]", lambda part: _GLOBS[part[0]], expression.removeprefix("^").removesuffix("$"))
+    # Any other `*` or `?` of an expression repeats what precedes it.
+    if _GLOB_SIGNS.issuperset(glob) and (_GLOB_SIGNS.issuperset(text) or not re.search(r"\?|(?<!\.)\*", text)):
+        return glob
+    levels = _with_own_wildcards(text.replace("/", "."), "kafka")
+    return levels if _GLOB_SIGNS.issuperset(levels) else f"/{expression}/"

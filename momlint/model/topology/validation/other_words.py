@@ -1,0 +1,39 @@
+"""Advises on a ``routing.product`` or a link's ``kind`` that is a real name, but not one that momlint has."""
+
+from __future__ import annotations
+
+from typing import Final
+
+#: The ``routing`` section to write for other products. The values are those of their configuration files' defaults.
+ROUTING_OF_OTHERS: Final = {
+    "{product: kafka}": "mirrormaker mirrormaker2 mm2 redpanda confluent msk strimzi",
+    "{product: qpid}": "skupper qdrouterd",
+    "{protocol: relay, syntax: jms, guard: {visited: broker, once: true, hops: 1}}": "activemq",
+    "{protocol: relay, syntax: amqp, guard: {split_horizon: connection}}": "artemis",
+    "{protocol: relay, syntax: mqtt}": "emqx hivemq nanomq rsmb vernemq mqtt",
+}
+_ANY_PRODUCT: Final = (
+    "for another product, write `routing: {protocol: relay, syntax: mqtt}` with its own `syntax` and `guard` if its "
+    "brokers bridge, or `routing: {protocol: shortest-path}` if they compute routes"
+)
+_KIND_ADVICE: Final = {
+    "write `route`, which joins the servers of a NATS cluster": "cluster mesh",
+    "write `gateway`, which joins the clusters of a NATS supercluster": "supercluster",
+    "write `leaf`, and name the leaf node first": "leafnode leafnodes remote",
+    "remove `kind`: with `product: kafka`, a link is a flow that adds the name of its source": "default mirror mm2 "
+    "mirrormaker prefix defaultreplicationpolicy",
+    "write `identity`": "identityreplicationpolicy",
+}
+
+
+def advice_for_word(path: tuple[str | int, ...], word: str, *, is_misspelt: bool) -> str | None:
+    """Return the help for an invalid keyword at `path`, or None if the usual one applies."""
+    plain = "".join(letter for letter in word.lower() if letter.isalnum())
+    if path == ("routing", "product"):
+        for routing, products in ROUTING_OF_OTHERS.items():
+            if plain in products.split():
+                return f"write `routing: {routing}`"
+        return None if is_misspelt else _ANY_PRODUCT
+    if path[0] == "links" and path[2:] == ("kind",):
+        return next((advice for advice, words in _KIND_ADVICE.items() if plain in words.split()), None)
+    return None
