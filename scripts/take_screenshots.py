@@ -20,6 +20,7 @@ sys.path.insert(0, str(ROOT))
 
 from tests.tools.studio.serving import studio  # noqa: E402
 from tests.tools.view.browsers import Browser, open_browser  # noqa: E402
+from tests.tools.view.estates import write_estate  # noqa: E402
 
 IMAGES = ROOT / "docs" / "images"
 
@@ -43,6 +44,10 @@ def main() -> None:
         topics = platform / "base" / "kafka" / "topics.yaml"
         topics.write_text(topics.read_text().replace("replicas: 3", "replicas: 2"))
         momlint("view", "-q", "-o", str(failure), folder=platform)
+        retail = Path(folder, "retail")
+        retail.mkdir()
+        write_estate(retail, "retail", has_mistake=True)
+        momlint("view", "-q", "topology.yaml", "-o", "case.html", folder=retail)
         momlint("view", "-q", "examples/aws", "-o", str(aws))
         momlint("view", "-q", "examples/triangle/topology.yaml", "--svg", "--scenario", "2", "--from", "1",
                 "--to", "2", "-o", str(IMAGES / "view-triangle.svg"))  # fmt: skip
@@ -52,6 +57,7 @@ def main() -> None:
         browser = open_browser(1400, 900)
         try:
             take(browser, failure.as_uri(), "view-light.png", [])
+            take(browser, (retail / "case.html").as_uri(), "view-case.png", [])
             take(browser, aws.as_uri(), "view-dark.png", ["document.getElementById('theme').click()"])
             edited = Path(folder, "abilene.yaml")
             edited.write_bytes((ROOT / "examples" / "real-networks" / "abilene.yaml").read_bytes())

@@ -34,7 +34,7 @@ function caseCell(index, shown, failure = "") {
 
 // Draw a case: a traced scenario, a finding, or a failure that comes with its only path.
 function chooseCase(index, { state, finding, way, links: failedLinks = [], brokers: failedBrokers = [] }) {
-  $("middle").scrollIntoView({ block: "nearest" });
+  showDiagram();
   if (finding !== undefined) { chooseFinding(finding); return; }
   Object.assign(view, { requirement: index, finding: null, broker: null, link: null, part: null, pair: null });
   if (state !== undefined) { chooseState(state); return; }

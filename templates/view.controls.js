@@ -26,7 +26,7 @@ function fillSelects() {
 
 function fillMessages(tail, head) {
   const several = estate.between.get(`${tail} ${head}`) || [];
-  $("message-label").hidden = several.length < 2 || $("from").parentElement.hidden || view.requirement !== null;
+  $("message-label").hidden = several.length < 2 || $("from").parentElement.hidden || view.requirement !== null || view.finding !== null;
   $("message").replaceChildren(...several.map((one) => h("option", { value: one }, estate.pairs[one].label)));
   if (view.pair !== null) $("message").value = view.pair;
 }
@@ -93,7 +93,7 @@ function showVerdict() {
   const deployments = data.deployments.map(([name, result]) => h("p", { class: "small" }, h("code", {}, name), ": ", words(result)));
   details.splice(0, deployments.length, ...deployments);
   const unfolded = Math.min(deployments.length, MOST_DETAILS) || 1;
-  const folded = details.length > MOST_DETAILS ? details.splice(unfolded) : [];
+  const folded = details.length > unfolded + 1 ? details.splice(unfolded) : [];
   sentences.at(-1)?.classList.add("outcome");
   $("verdict").replaceChildren(...sentences, ...details);
   if (folded.length) $("verdict").append(h("details", {}, h("summary", { class: "small" }, `Assumptions and other details (${folded.length})`), folded));
@@ -113,7 +113,7 @@ function load(fresh) {
   const notices = data.failures.concat(first ? data.estates.flatMap((one) => one.notes) : []);
   document.querySelectorAll(".left-out").forEach((one) => one.remove());
   if (notices.length) $("below").prepend(h("div", { class: "left-out small" }, notices.map((one) => h("p", {}, one))));
-  if (!first) data.estates.push(prepare({ name: "", label: "", kind: "none", noun: { singular: "broker", plural: "brokers" }, boxes: [], connectors: [], legend: [], expanded: [], expansions: [], brokerSets: [], firstExpansion: null, parts: [], routes: [], covered: [], brokers: [], links: [], topics: [], states: [{ name: "", kind: "supposed", links: [], brokers: [] }], ways: [], pairs: [], notes: [], width: 0, height: 0 }));
+  if (!first) data.estates.push(prepare({ name: "", label: "", kind: "none", noun: { singular: "broker", plural: "brokers" }, boxes: [], connectors: [], legend: [], expanded: [], expansions: [], brokerSets: [], caseSheets: [], firstExpansion: null, parts: [], routes: [], covered: [], brokers: [], links: [], topics: [], states: [{ name: "", kind: "supposed", links: [], brokers: [] }], ways: [], pairs: [], notes: [], width: 0, height: 0 }));
   listRequirements();
   openEstate(0);
 }
@@ -190,4 +190,4 @@ function start() {
 }
 
 start();
-window.momlint = Object.assign(studio, { $, h, say, reload, showFailure, failing, update, chooseElement, now: () => ({ data, estate, view }) });
+window.momlint = Object.assign(studio, { $, h, say, reload, showFailure, failing, update, chooseElement, now: () => ({ data, estate, view, grid }) });

@@ -1,9 +1,7 @@
 // Draw the computed shapes, and handle zooming, panning and clicks.
 
-const READABLE_SCALE = 0.94;
+const READABLE_SCALE = 0.92;
 const TALLEST_FRAME = 1000;
-const ZOOM_BAR = 26;
-const FEW_BROKERS = 12;
 
 // The SVG element of each link, broker and client. The members of a group share one element.
 let links = [];
@@ -11,6 +9,7 @@ let brokers = [];
 let clients = [];
 let canvas = null; // the SVG
 let missing = null; // hops for which there is no link
+let badges = null; // the signs of failures and of the selected case
 let box = null; // the visible area: x, y, width, height
 
 function draw() {
@@ -27,7 +26,7 @@ function draw() {
   }
   canvas = s("svg", { "aria-hidden": "true" });
   const defs = s("defs");
-  for (const id of ["head", "head-fault", "head-risk", "head-walk"]) {
+  for (const id of ["head", "head-fault", "head-risk", "head-walk", "head-used"]) {
     const marker = s("marker", { id, viewBox: "0 0 8 8", refX: 7, refY: 4, markerWidth: 12, markerHeight: 12, markerUnits: "userSpaceOnUse", orient: "auto-start-reverse" });
     marker.append(s("path", { d: "M0 0L8 4L0 8z" }));
     defs.append(marker);
@@ -37,7 +36,9 @@ function draw() {
   for (const connector of sheet.connectors) {
     const { members } = connector;
     const one = estate.links[members[0]];
-    const direction = one.one_way ? "one-way" : estate.kind === "relayed" ? "two-way" : "";
+    let direction = estate.kind === "relayed" || connector.is_paired ? "two-way" : "";
+    if (one.one_way && !connector.is_paired) direction = "one-way";
+    if (connector.is_loop) direction = "";
     const group = set(cableNode(connector, `${direction} ${one.kind} ${riskOf(estate.links, members)}`), { "data-link": members[0] });
     group.append(tooltip(estate.links, members));
     for (const member of members) {
@@ -58,16 +59,12 @@ function draw() {
   drawLegend();
   for (const layer of layers) layer();
   dot = s("circle", { class: "dot", r: 6, visibility: "hidden" });
-  canvas.append(dot);
-  const zooms = [["+", 0.75, "Zoom in"], ["−", 1.33, "Zoom out"], ["⤢", 0, "Show all"]].map(([sign, by, label]) =>
-    h("button", { type: "button", "aria-label": label, tabindex: -1, onclick: () => (by ? zoom(by) : fit()) }, sign));
-  frameNode.append(canvas, h("div", { class: "zoom" }, zooms));
-  // A long verdict leaves little room, so the frame grows until the labels of a large estate are readable.
+  badges = s("g");
+  canvas.append(badges, dot);
+  frameNode.append(canvas);
+  // The frame grows if a layout does not fit the screen, until its labels are readable.
   const scale = Math.min(READABLE_SCALE, frameNode.clientWidth / sheet.width);
-  const isLarge = estate.brokers.length > FEW_BROKERS;
-  frameNode.style.minHeight = isLarge ? `${Math.min(TALLEST_FRAME, Math.max(sheet.height, 440) * scale) + ZOOM_BAR}px` : "";
-  // The zoom buttons must not cover a box.
-  if (isLarge) canvas.style.paddingTop = `${ZOOM_BAR}px`;
+  frameNode.style.minHeight = `${Math.min(TALLEST_FRAME, Math.max(sheet.height, 440) * scale) + 2}px`;
   fit();
 }
 
@@ -76,7 +73,12 @@ const riskOf = (elements, members) => (members.some((member) => elements[member]
 
 function markFaults() {
   const normal = (elements) => [...elements.keys()].filter((index) => elements[index].fault === "fault");
-  const [faultyLinks, faultyBrokers] = estate.states[view.state]?.faults || [normal(estate.links), normal(estate.brokers)];
+  let [faultyLinks, faultyBrokers] = estate.states[view.state]?.faults || [normal(estate.links), normal(estate.brokers)];
+  // An error with a path shows only its own case.
+  if (selectedCase()?.ways.length && data.findings[view.finding].severity === "error") {
+    faultyLinks = view.ways.flatMap((way) => way.cables).filter((link) => !failing().links.includes(link));
+    faultyBrokers = view.ways.flatMap((way) => (way.refused ? way.stops.slice(0, -1) : way.stops));
+  }
   mark(links, "fault", new Set(faultyLinks));
   mark(brokers, "fault", new Set(faultyBrokers));
 }
@@ -91,7 +93,7 @@ function cableNode({ path, label, frame }, classes) {
 
 // Draw a box for some of the `elements`, and record its position in them. A group looks like a stack.
 function boxNode({ members, x, y, width, height, label, outline }, elements, classes, radius) {
-  for (const member of members) Object.assign(elements[member], { x, y, members });
+  for (const member of members) Object.assign(elements[member], { x, y, width, height, members });
   const layer = (offset) => (outline
     ? s("path", { class: "outline", d: outline, transform: `translate(${offset} ${offset})` })
     : s("rect", { class: "outline", x: x - width / 2 + offset, y: y - height / 2 + offset, width, height, rx: radius }));
@@ -140,13 +142,15 @@ function pointAt(event) {
 function onDrawing() {
   const node = $("drawing");
   let drag = null;
+  $("zoom").append(...[["+", 0.75, "Zoom in"], ["−", 1.33, "Zoom out"], ["⤢", 0, "Show all"]].map(([sign, by, label]) =>
+    h("button", { type: "button", "aria-label": label, tabindex: -1, onclick: () => canvas && (by ? zoom(by) : fit()) }, sign)));
   node.addEventListener("wheel", (event) => {
     if (!canvas || !(event.ctrlKey || document.activeElement === node)) return;
     event.preventDefault();
     zoom(event.deltaY > 0 ? 1.15 : 0.87, ...pointAt(event));
   }, { passive: false });
   node.addEventListener("pointerdown", (event) => {
-    if (canvas && event.button === 0 && !event.target.closest("button")) drag = { from: [event.clientX, event.clientY], box: [...box], moved: false };
+    if (canvas && event.button === 0) drag = { from: [event.clientX, event.clientY], box: [...box], moved: false };
   });
   window.addEventListener("pointermove", (event) => {
     if (!drag) return;

@@ -1,9 +1,10 @@
 // Draw the delivery matrix and the tables below it.
 
 const CELL = 18;
+const [HEAD_LETTERS, LETTER_WIDTH, ROWS_HEIGHT] = [44, 6.8, 320];
 // The statuses that share the colour of another one.
 const FILLS = { exempt: "cut", late: "lost", leaks: "lost", blocked: "ok", open: "warning-soft" };
-const grid = { rows: [], columns: [], row: 0, column: 0, left: 160, top: 60 };
+const grid = { rows: [], columns: [], heads: [], row: 0, column: 0, left: 160, top: 60 };
 
 function listRows() {
   const only = $("only").checked;
@@ -15,16 +16,16 @@ function listRows() {
   grid.columns = [...estate.states.keys()].filter((one) => !estate.states[one].is_open);
   grid.row = Math.min(grid.row, Math.max(0, grid.rows.length - 1));
   grid.column = Math.min(grid.column, grid.columns.length - 1);
-  const longest = Math.max(0, ...grid.columns.slice(0, 2000).map((one) => columnName(estate.states[one]).length));
-  grid.top = Math.min(110, 14 + longest * 6.2);
+  grid.heads = columnHeads(grid.columns.map((index) => estate.states[index].name || "normal"));
+  grid.top = 14 + grid.heads.reduce((longest, head) => Math.max(longest, head.length), 0) * LETTER_WIDTH;
   const wide = Math.max(0, ...grid.rows.slice(0, 4000).map((one) => pairName(estate.pairs[one]).length));
-  grid.left = Math.min(520, 24 + wide * 6.6);
+  grid.left = Math.min(520, 24 + wide * LETTER_WIDTH);
   const sizer = $("matrix");
   let spacer = sizer.querySelector("div");
   if (!spacer) { spacer = h("div"); sizer.append(spacer); }
   const width = grid.left + grid.columns.length * CELL + 8;
   const height = grid.top + grid.rows.length * CELL + 8;
-  Object.assign(sizer.style, { height: `${Math.min(420, height + 16)}px`, display: grid.rows.length ? "" : "none" });
+  Object.assign(sizer.style, { height: `${Math.min(grid.top + ROWS_HEIGHT, height + 16)}px`, display: grid.rows.length ? "" : "none" });
   Object.assign(spacer.style, { width: `${width}px`, height: `${height}px`, marginTop: `-${sizer.clientHeight}px` });
   $("matrix-says").textContent = grid.rows.length
     ? `${counted(grid.rows.length, "source-destination pair")} in ${counted(grid.columns.length, "scenario")}.`
@@ -37,7 +38,13 @@ function listRows() {
   $("topics").hidden = !estate.topics.some(isListed);
 }
 
-const columnName = (state) => (state.name || "normal").slice(0, 16);
+// Cut the middle out of long names. If two then look alike, their numbers tell them apart.
+function columnHeads(names) {
+  const heads = names.map((name) => (name.length > HEAD_LETTERS ? `${name.slice(0, HEAD_LETTERS / 2 - 1)}…${name.slice(-HEAD_LETTERS / 2)}` : name));
+  const counts = new Map();
+  for (const head of heads) counts.set(head, (counts.get(head) || 0) + 1);
+  return heads.map((head, column) => (counts.get(head) > 1 ? `${head} (${column + 1})` : head));
+}
 
 function drawMatrix() {
   const node = $("matrix");
@@ -97,6 +104,7 @@ function drawMatrix() {
   pen.rect(0, grid.top, grid.left, height);
   pen.clip();
   pen.textAlign = "right";
+  pen.font = "12px system-ui, sans-serif";
   pen.textBaseline = "middle";
   for (let row = firstRow; row < lastRow; row += 1) {
     pen.fillStyle = grid.rows[row] === view.pair ? accent : ink;
@@ -108,17 +116,21 @@ function drawMatrix() {
   pen.rect(grid.left, 0, width, grid.top);
   pen.clip();
   pen.textAlign = "left";
+  pen.font = "12px system-ui, sans-serif";
   pen.textBaseline = "middle";
   for (let column = firstColumn; column < lastColumn; column += 1) {
     pen.save();
     pen.translate(grid.left + (column + 0.5) * CELL - node.scrollLeft, grid.top - 6);
     pen.rotate(-Math.PI / 2);
     pen.fillStyle = grid.columns[column] === view.state ? accent : faint;
-    pen.fillText(columnName(estate.states[grid.columns[column]]), 0, 0);
+    pen.fillText(grid.heads[column], 0, 0, grid.top - 10);
     pen.restore();
   }
   pen.restore();
 }
+
+// Scroll to the diagram, because a selection in a table below changes it.
+const showDiagram = () => $("middle").scrollIntoView({ block: "nearest" });
 
 function onMatrix() {
   const node = $("matrix");
@@ -126,6 +138,7 @@ function onMatrix() {
     if (!grid.rows.length) return;
     view.state = grid.columns[grid.column];
     choosePair(grid.rows[grid.row]);
+    showDiagram();
   };
   node.addEventListener("scroll", drawMatrix);
   node.addEventListener("focus", drawMatrix);
@@ -187,7 +200,7 @@ function pairTable() {
   return table(`Deliveries, ${stateName(estate.states[view.state])}`, ["Source → destination", "Topics", "Outcome", "Details"], grid.rows.map((index) => () => {
     const pair = estate.pairs[index];
     const { status, ways } = outcome(pair, view.state);
-    return [button(pairName(pair), () => choosePair(index)), listed(pair.topics.map((one) => estate.topics[one].name)), MEANINGS[status], ways.map((one) => estate.ways[one].says)[0] || ""];
+    return [button(pairName(pair), () => { choosePair(index); showDiagram(); }), listed(pair.topics.map((one) => estate.topics[one].name)), MEANINGS[status], ways.map((one) => estate.ways[one].says)[0] || ""];
   }));
 }
 

@@ -1,12 +1,13 @@
 // Open the boxes of an overview. The boxes and counts follow the rules of momlint/tools/view/overview.py.
-// Graphviz has laid out only the opening picture, so this file arranges every other one in rows.
+// Graphviz has laid out only the opening picture and the first findings, so this file arranges every other one in rows.
 
-const MOST_FAILED = 8;
+const [MOST_FAILED_BROKERS, MOST_FAILED_LINKS, MOST_NAMED] = [8, 2, 3];
 const ROW = { width: 930, margin: 30, gap: 16, tierGap: 100 };
 const LETTER = { width: 7.2, height: 16 };
 // How far a line may bend sideways to avoid boxes, and where along it a label may stand.
 const BENDS = [0, 50, -50, 110, -110, 190, -190, 300, -300];
 const SHARES = Array.from({ length: 19 }, (_, step) => 0.5 + (step % 2 ? 1 : -1) * Math.ceil(step / 2) / 20);
+const BADGE_SHARE = 10; // the index in `SHARES` at which a failed link has its badge
 // Among more lines than this, a label that covers another line could be taken for its label.
 const FEW_LINES = 12;
 
@@ -26,7 +27,8 @@ function closedSets() {
 const canOpen = (broker) => estate.brokerSets.length > 0 && estate.brokers[broker].members.length > 1;
 
 function openBox(broker) {
-  const index = closedSets().get(broker);
+  // The layout of a finding may stack brokers that the opening picture shows singly.
+  const index = closedSets().get(broker) ?? estate.brokerSets.findIndex(({ members }) => members.includes(broker));
   openedSets.push(index);
   update();
   say(`Opened ${estate.brokerSets[index].name}`);
@@ -46,19 +48,27 @@ function updateOverview() {
   if (openedSets.length) $("close").textContent = `Close ${estate.brokerSets[openedSets.at(-1)].name}`;
   const failed = failing();
   const ends = ({ tail, head }) => [tail, head];
-  const down = [...new Set([...failed.brokers, ...failed.links.flatMap((link) => ends(estate.links[link]))])];
+  const down = [
+    ...(failed.brokers.length <= MOST_FAILED_BROKERS ? failed.brokers : []),
+    ...(failed.links.length <= MOST_FAILED_LINKS ? failed.links.flatMap((link) => ends(estate.links[link])) : []),
+  ];
   const needed = [
     ...view.ways.flatMap((way) => way.stops),
     ...(view.pair === null ? [] : ends(estate.pairs[view.pair])),
-    ...(data.findings[view.finding]?.focus || []),
+    ...(selectedCase()?.focus || []),
   ];
   const single = new Set(estate.boxes.filter(({ members }) => members.length === 1).map(({ members }) => members[0]));
-  const isOpening = !openedSets.length && [...needed, ...down].every((broker) => single.has(broker));
-  const key = isOpening ? "" : [openedSets, needed, failed.brokers, failed.links].join("|");
+  const own = openedSets.length ? undefined : estate.caseSheets[selectedCase()?.sheet];
+  const failedLinks = new Set(failed.links);
+  const isWhole = new Set(estate.connectors.filter(({ members }) => members.every((link) => failedLinks.has(link))).flatMap(({ members }) => members));
+  const isOpening = !own && !openedSets.length && [...needed, ...down].every((broker) => single.has(broker)) && failed.links.every((link) => isWhole.has(link));
+  let key = isOpening ? "" : [openedSets, needed, failed.brokers, failed.links].join("|");
+  if (own) key = `case ${selectedCase().sheet}`;
   if (key === overviewKey) return;
   overviewKey = key;
   stop();
-  sheet = isOpening ? estate : overviewSheet(new Set(down.length > MOST_FAILED ? needed : [...needed, ...down]), failed);
+  if (own) sheet = { ...estate, ...own };
+  else sheet = isOpening ? estate : overviewSheet(new Set([...needed, ...down]), failed);
   draw();
 }
 
@@ -80,11 +90,13 @@ function overviewSheet(alone, failed) {
     ({ members, number, within: members.length > 1 ? estate.brokerSets[outermost.get(members[0])] : null }));
   const boxOf = new Map(boxes.flatMap((shape) => shape.members.map((member) => [member, shape])));
   const endsOf = (link) => [boxOf.get(estate.links[link].tail), boxOf.get(estate.links[link].head)];
+  // Unlike the opening picture, a line has both directions, because it shows few filters.
   const lines = grouped(estate.links.keys(), (link) => {
-    const { one_way: isOneWay, kind } = estate.links[link];
-    const numbers = endsOf(link).map(({ number }) => number);
-    return endsOf(link).some(({ within }) => within) ? [isOneWay ? numbers : numbers.sort(), isOneWay, kind, failedLinks.has(link)].join() : link;
-  }).map((members) => ({ members, ends: endsOf(members[0]) }));
+    const { one_way: isOneWay, kind, filters } = estate.links[link];
+    const isStacked = endsOf(link).some(({ within }) => within);
+    const numbers = endsOf(link).map(({ number }) => number).sort();
+    return [numbers, isOneWay, kind, failedLinks.has(link), isStacked || kind === "standby" ? "" : filters].join();
+  }).map((members) => ({ members, ends: endsOf(members[0]), isPaired: estate.links[members[0]].one_way && members.some((link) => endsOf(link)[0] !== endsOf(members[0])[0]) }));
   const loops = lines.filter(({ members, ends }) => ends[0] === ends[1] && estate.links[members[0]].kind !== "standby");
   for (const shape of boxes) {
     const inside = loops.filter(({ ends }) => ends[0] === shape).flatMap(({ members }) => members);
@@ -97,13 +109,18 @@ function overviewSheet(alone, failed) {
 
 // -- labels ---------------------------------------------------------------------------------------------------------
 
-// Return how many of some links each broker of a box has.
+// Return how many of some links each broker of a box has. One that leaves it and one that enters it count as one.
 function degreesOf({ members }, someLinks) {
-  const degrees = new Map(members.map((member) => [member, 0]));
+  const degrees = new Map(members.map((member) => [member, [0, 0]]));
   for (const link of someLinks) {
-    for (const end of [estate.links[link].tail, estate.links[link].head]) if (degrees.has(end)) degrees.set(end, degrees.get(end) + 1);
+    const { tail, head, one_way: isOneWay } = estate.links[link];
+    [tail, head].forEach((end, side) => {
+      if (!degrees.has(end)) return;
+      degrees.get(end)[side] += 1;
+      if (!isOneWay) degrees.get(end)[1 - side] += 1;
+    });
   }
-  return [...degrees.values()];
+  return [...degrees.values()].map((counts) => Math.max(...counts));
 }
 
 function linkRange(degrees) {
@@ -116,8 +133,8 @@ function boxTexts(shape, inside) {
   const { members, within } = shape;
   if (!within) return [brokerName(members[0])];
   const share = members.length < within.members.length ? `${members.length.toLocaleString("en")} of ` : "";
-  const texts = [within.name, share + counted(within.members.length, estate.noun.singular, estate.noun.plural)];
-  return inside.length ? [...texts, `${linkRange(degreesOf(shape, inside))} each inside`] : texts;
+  const texts = members.length <= MOST_NAMED ? members.map(brokerName) : [within.name, share + counted(within.members.length, estate.noun.singular, estate.noun.plural)];
+  return inside.length ? [...texts, `(${linkRange(degreesOf(shape, inside))} each inside)`] : texts;
 }
 
 function lineTexts({ members, ends }) {
@@ -125,8 +142,10 @@ function lineTexts({ members, ends }) {
   if (kind === "standby") return [];
   const sets = ends.filter(({ within }) => within).sort((first, second) => second.members.length - first.members.length);
   if (!sets.length) return [listed(filters, 1), latency].filter(Boolean);
+  const pairs = new Set(members.map((link) => [estate.links[link].tail, estate.links[link].head].sort().join())).size;
+  if (sets[0].members.length <= MOST_NAMED) return pairs === ends[0].members.length * ends[1].members.length ? [] : [counted(pairs, "link")];
   const whole = sets.find((shape) => degreesOf(shape, members).every(Boolean));
-  if (!whole && sets.length === 1) return [counted(members.length, "link")];
+  if (!whole && sets.length === 1) return [counted(pairs, "link")];
   const shape = whole || sets[0];
   const degrees = degreesOf(shape, members).filter(Boolean);
   const share = whole ? "" : ` (${degrees.length.toLocaleString("en")} of ${shape.members.length.toLocaleString("en")})`;
@@ -143,10 +162,10 @@ const placedTexts = ({ texts, x, y }) => texts.map((text, row) => [text, x, y + 
 
 // -- positions ------------------------------------------------------------------------------------------------------
 
-// Return the tier of each broker: the number of links between its entry and the first entry.
+// Return the tier of each broker: the number of lines between its box and the first box, in the opening picture.
 function tiersOf() {
-  const entryOf = [...estate.brokers.keys()];
-  for (const { members, parent } of estate.brokerSets) if (parent < 0) for (const member of members) entryOf[member] = members[0];
+  const entryOf = [];
+  for (const { members } of estate.boxes) for (const member of members) entryOf[member] = members[0];
   const neighbours = new Map(entryOf.map((entry) => [entry, new Set()]));
   for (const { tail, head } of estate.links) {
     neighbours.get(entryOf[tail]).add(entryOf[head]);
@@ -163,7 +182,9 @@ function tiersOf() {
       queue.push(...reached);
     }
   }
-  return entryOf.map((entry) => tiers.get(entry));
+  // The fraction keeps the brokers of one box together, in the order of the search.
+  const positions = new Map([...tiers.keys()].map((entry, position) => [entry, position / tiers.size]));
+  return entryOf.map((entry) => tiers.get(entry) + positions.get(entry));
 }
 
 // Place each tier below the previous one, in as many rows as it needs. Return the total height.
@@ -172,7 +193,7 @@ function placeInRows(boxes) {
   const tierOf = ({ members }) => estate.tiers[members[0]];
   const room = (row) => row.reduce((left, shape) => left - shape.width - ROW.gap, ROW.width - ROW.margin);
   let top = 2 * ROW.margin;
-  for (const tier of grouped([...boxes].sort((first, second) => tierOf(first) - tierOf(second)), tierOf)) {
+  for (const tier of grouped([...boxes].sort((first, second) => tierOf(first) - tierOf(second)), (shape) => Math.floor(tierOf(shape)))) {
     const rows = [[]];
     for (const shape of tier) {
       if (room([...rows.at(-1), shape]) < 0) rows.push([]);
@@ -237,15 +258,17 @@ function curvesOf(lines, boxes, height) {
 function connectorsOf(lines, boxes, height) {
   const taken = [...boxes];
   const curves = curvesOf(lines, boxes, height);
-  return lines.map(({ members, ends }, number) => {
+  return lines.map(({ members, ends, isPaired }, number) => {
     const { path, points } = curves[number];
+    const { x, y } = points[BADGE_SHARE] || { x: ends[0].x + ends[0].width / 2, y: ends[0].y - ends[0].height / 2 };
+    const line = { members, path, badge: [x, y], is_paired: isPaired, is_loop: ends[0] === ends[1] };
     const label = sized(lineTexts({ members, ends }), 8, 4);
     const areas = label.texts.length ? points.map((point) => ({ ...point, ...label })) : [];
     const free = areas.filter((candidate) => !isOutside(candidate, height) && !taken.some((other) => overlaps(other, candidate)));
     const isClear = (candidate) => curves.every((curve, other) => other === number || !curve.points.some((point) => overlaps(point, candidate)));
     const area = free.find(isClear) || (lines.length <= FEW_LINES && free[0]);
-    if (!area) return { members, path, label: [] };
+    if (!area) return { ...line, label: [] };
     taken.push(area);
-    return { members, path, label: placedTexts(area), frame: [area.x - area.width / 2, area.y - area.height / 2, area.width, area.height] };
+    return { ...line, label: placedTexts(area), frame: [area.x - area.width / 2, area.y - area.height / 2, area.width, area.height] };
   }).sort((first, second) => first.label.length - second.label.length);
 }

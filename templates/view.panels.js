@@ -12,6 +12,7 @@ function update() {
   updateRequirements();
   markFaults();
   markStranded();
+  markCase();
   for (const marker of markers) marker();
   updateHeadline();
   updateFailed();
@@ -27,6 +28,15 @@ function update() {
 
 const failing = () => view.cut || estate.states[view.state] || { links: [], brokers: [] };
 
+// The traced pairs may be only a sample, so neither an error of this scenario nor a requirement may contradict them.
+function nothingLost() {
+  const isHere = ({ severity, estate: owner, show }) => severity === "error" && data.estates[owner] === estate && show?.state === view.state;
+  const isFailing = (requirement) => summaryOf(requirement)?.result === "fails";
+  if (data.findings.some(isHere) || data.requirements.some(isFailing)) return "";
+  const isProved = data.status === "proved" && (view.state === 0 || estate.states[view.state].kind !== "supposed");
+  return estate.lacksPairs && !isProved ? "The routes on this page deliver." : "Nothing is lost.";
+}
+
 // Describe the losses of the pairs that are not the route of a requirement.
 function lostText() {
   const { lost: wanted, is_open: isOpen, lacks_pairs: lacksPairs, says } = estate.states[view.state];
@@ -35,7 +45,7 @@ function lostText() {
     const required = new Set(estate.pairs.filter((pair) => says && pair.ends).map((pair) => pair.label));
     const losses = wanted.filter(([, , name]) => !required.has(name)).map(([tail, head, name]) => `${brokerName(head)} no longer receives ${name} from ${brokerName(tail)}`);
     if (says) return losses.length ? `Besides, ${listed(losses, 2)}.` : "";
-    return losses.length ? `Lost: ${listed(losses)}.` : "Nothing is lost.";
+    return losses.length ? `Lost: ${listed(losses)}.` : nothingLost();
   }
   const groups = { lost: new Set(), cut: new Set(), late: new Set(), down: new Set() };
   for (const pair of says ? estate.listed.map((index) => estate.pairs[index]) : estate.pairs) {
@@ -54,17 +64,19 @@ function lostText() {
   if (groups.cut.size) sentences.push(`No path is left: ${counted(groups.cut.size, noun)}, ${listed([...groups.cut])}.`);
   if (groups.late.size) sentences.push(`Over budget: ${counted(groups.late.size, noun)}, ${listed([...groups.late])}.`);
   if (groups.down.size) sentences.push(`Exempt where a publisher or subscriber is down: ${counted(groups.down.size, noun)}, ${listed([...groups.down])}.`);
-  return sentences.join(" ") || (estate.pairs.length ? "Nothing is lost." : "");
+  return sentences.join(" ") || (estate.pairs.length ? nothingLost() : "");
 }
 
 // Describe what moves in the selected scenario, and what that means for the requirements and for other messages.
 function scenarioText() {
   const { takeover = [], active = [], says } = estate.states[view.state];
+  const shown = selectedCase();
+  // A finding describes its own case. The result of its scenario follows only if that fails too.
+  const isViolated = data.requirements.some((requirement) => summaryOf(requirement)?.result === "fails");
   return [
     takeover.length && `${listed(takeover.map(([failed, target, clients]) => `${brokerName(target)} takes over the ${clients} of ${brokerName(failed)}`), 3)}.`,
     active.length && `${counted(active.length, "link uses", "links use")} a standby address.`,
-    says,
-    lostText(),
+    ...(shown ? [shown.says, isViolated && says] : [says, lostText()]),
   ].filter(Boolean).join(" ");
 }
 
@@ -82,8 +94,9 @@ function updateFailed() {
   const names = failedNames(state);
   const known = view.cut ? estate.states[estate.failures.get(failureKey(state.links, state.brokers))] : state;
   const colour = known && known.kind === "colour" && names.length ? ` (scenario ${known.name})` : "";
-  const text = names.length ? `Simulated failure of ${listed(names, 12)}${colour}. ` : "";
-  $("failed").textContent = estate.states.length > 1 || names.length ? text + (known ? scenarioText() : "") : "";
+  const text = names.length ? `Simulated failure of ${listed(names, selectedCase() ? 4 : 12)}${colour}. ` : "";
+  const isDescribed = estate.states.length > 1 || names.length || selectedCase();
+  $("failed").textContent = isDescribed ? text + (known ? scenarioText() : selectedCase()?.says || "") : "";
 }
 
 // Split some elements into those whose whole group is among them, and the others.
@@ -135,7 +148,7 @@ function updateWalk() {
   const [failedBrokers, partlyFailedBrokers] = byGroup(estate.brokers, failed.brokers);
   mark(links, "failed", failedLinks);
   mark(links, "partly", partlyFailedLinks);
-  mark(links, "idle", byGroup(estate.links, failed.idle || [])[0]);
+  mark(links, "idle", byGroup(estate.links, selectedCase()?.idle || failed.idle || [])[0]);
   mark(links, "active", new Set(failed.active));
   mark(links, "chosen", only(view.link));
   mark(links, "dim", topic ? without(links, cables, carrying) : new Set());

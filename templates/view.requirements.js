@@ -87,9 +87,12 @@ function markStranded() {
   const violated = data.requirements.filter((requirement) => summaryOf(requirement)?.result === "fails");
   const routes = violated.flatMap((requirement) => requirement.routes).map((index) => estate.pairs[index])
     .filter((route) => route.ends && PROBLEMS.includes(outcome(route, view.state).status));
+  // A finding with a path marks only the ends of its own route.
+  const shown = selectedCase();
+  const isMarked = (broker) => !shown?.ways.length || broker === shown.start || broker === shown.goal;
   const receivers = new Set(routes.map(({ ends }) => ends[1].client));
   mark(clients, "stranded", new Set([...(estate.clients || []).keys()].filter((index) => receivers.has(estate.clients[index].id))));
-  mark(brokers, "stranded", new Set(routes.flatMap(({ tail, head, ends }) => [tail, head].filter((_, side) => !ends[side].client))));
+  mark(brokers, "stranded", new Set(routes.flatMap(({ tail, head, ends }) => [tail, head].filter((_, side) => !ends[side].client)).filter(isMarked)));
   $("middle").classList.toggle("violated", violated.length > 0);
 }
 

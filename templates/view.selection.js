@@ -53,14 +53,8 @@ function chooseFinding(index, isFollowed = false) {
   if (show) {
     // A finding without a scenario applies in normal operation. The studio keeps the failures that the user simulates.
     if (show.state !== null || !studio.follow) view.state = show.state ?? 0;
-    const isWhole = show.state !== null && estate.states[show.state].failed;
-    if (!isWhole && (show.links.length || show.brokers.length)) view.cut = { links: show.links, brokers: show.brokers };
-    const known = show.pair !== null && show.state !== null ? outcome(estate.pairs[show.pair], show.state).ways.map((one) => estate.ways[one]) : [];
-    ways = show.walks.map((stops, number) => {
-      const same = known.find((way) => estate.kind === "relayed" ? String(way.cables) === String(show.cables[number]) : String(way.stops) === String(stops) || (way.refused && String(way.stops.slice(0, -1)) === String(stops)));
-      return same || { stops, cables: show.cables[number], lines: [], says: "", arrives: true };
-    });
-    if (!ways.length) ways = known;
+    if (show.state === null && (show.links.length || show.brokers.length)) view.cut = { links: show.links, brokers: show.brokers };
+    ways = [...show.ways];
     if (show.pair !== null) view.pair = show.pair;
   }
   revealFailedMembers();

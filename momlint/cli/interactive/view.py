@@ -44,7 +44,8 @@ def view(arguments: Arguments, drawing: Drawing | None) -> int:
         files = [options.stdin_name if file == discover.STDIN else file for file in files]
         piped[options.stdin_name] = read_stdin(options.max_bytes)
     from momlint.tools.view.gathering import PageOptions, gather
-    from momlint.tools.view.page import page, svg
+    from momlint.tools.view.image import svg
+    from momlint.tools.view.page import page
     from momlint.tools.view.titles import title_of
 
     wanted: tuple[tuple[str, str], ...] = ()
@@ -60,7 +61,9 @@ def view(arguments: Arguments, drawing: Drawing | None) -> int:
     else:
         picture = _chosen(gathered.pictures, drawing)
         state = _state(picture, drawing.colour)
-        text = svg(picture, state, _chosen_path(picture, state, drawing))
+        if drawing.source is not None:
+            state = state or 0
+        text = svg(picture, state, _chosen_path(picture, state or 0, drawing))
     if arguments.output is None and sys.stdout is not None and not sys.stdout.closed and sys.stdout.isatty():
         _write_temporary(text, ".html" if drawing is None else ".svg")
     else:
@@ -97,9 +100,9 @@ def _chosen(pictures: list[Picture], drawing: Drawing) -> Picture:
     return drawn[names.index(name)]
 
 
-def _state(picture: Picture, colour: str | None) -> int:
+def _state(picture: Picture, colour: str | None) -> int | None:
     if colour is None:
-        return 0
+        return None
     numbers = [number for number, state in enumerate(picture.states) if state.kind != "supposed" and state.name]
     return numbers[index_of(colour, [picture.states[number].name for number in numbers], "--scenario", "scenario")]
 

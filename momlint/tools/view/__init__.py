@@ -1,15 +1,15 @@
 """Draw topologies as a self-contained HTML page or as SVG.
 
 Python computes all paths and verdicts. The script in the page only displays them. Start with `momlint.tools.view.form`,
-which defines the data of a diagram. `momlint.tools.view.gathering` builds the diagrams, and `momlint.tools.view.page`
-renders them.
+which defines the data of a diagram. `momlint.tools.view.gathering` builds the diagrams, `momlint.tools.view.levels`
+chooses their detail, and `momlint.tools.view.page` and `momlint.tools.view.image` render them.
 
 - The page's content security policy blocks all requests and foreign scripts.
 - The state of a requirement comes from the verdict record. Python repeats the analysers' checks for each scenario on
   the page, because the record has no result for a single route. A route shows as "not proved" unless the record agrees.
 - Graphviz lays out the diagram, because it reserves room for labels and ships in a wheel, whereas ELK needs Java or
   JavaScript. It receives only numbers, so it never parses a user's text. It cannot keep boxes in place, so each edit
-  gets a new layout, and the page holds one layout for each way to expand brokers. The boxes of an overview open in
-  too many ways for that, so the script arranges those in rows.
+  gets a new layout, and the page holds one layout for each way to expand brokers, and for the first findings. The
+  stacks of an overview open in too many ways for that, so the script arranges those in rows.
 - The diagram is SVG, which has tooltips and style sheets, although a canvas would be faster for thousands of brokers.
 """

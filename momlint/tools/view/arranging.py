@@ -6,7 +6,7 @@ A *part* is an exchange, queue, topic or cluster member inside a broker. An *exp
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
@@ -14,33 +14,32 @@ from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.tools.view.clients import client_groups
 from momlint.tools.view.compact import lay_out_compactly
+from momlint.tools.view.curves import Area, Piece, Point, area_around, enters, middle_of, pieces_of
+from momlint.tools.view.forks import with_forks
 from momlint.tools.view.form import (
     ClientConnector,
     ClientLink,
     DrawnBox,
     DrawnConnector,
     DrawnZone,
-    Focus,
     Picture,
     Shape,
     Sheet,
 )
-from momlint.tools.view.grouping import FEW_BROKERS, common_text, framed_sites, groups
+from momlint.tools.view.grouping import common_text, framed_sites
 from momlint.tools.view.labels import MAX_LINES, Label, fitting_characters, label_of, shortened
-from momlint.tools.view.layout import FRAME_MARGIN, MAX_ROUTED, DiagramLayout, Edge, Point, lay_out, on_circle
+from momlint.tools.view.layout import DiagramLayout, Edge, Frame, lay_out, on_circle
 from momlint.tools.view.member_rows import MemberBox, add_member_rows
-from momlint.tools.view.overview import Overview, first_values
+from momlint.tools.view.overview import MAX_NAMED, Overview
 from momlint.tools.view.shapes import extra_width, legend_of, outline
 
 _BOX_PADDING, _LINK_PADDING = (22, 12), (8, 4)
 #: The space between the frame of a site and its boxes. The caption stands in it.
-_SITE_MARGIN = 26
-#: A diagram opens with all brokers expanded if it then has at most this many boxes, apart from cluster members.
-_FEW_BOXES = 40
+_SITE_MARGIN, _TEAM_MARGIN = 26, 10
+#: The distance between the positions that are tried for a caption.
+_CAPTION_STEP = 8
 #: A layout shows this many parts at most. The others of each shape share a box.
-_MAX_PARTS = 60
-#: The layouts that expand one broker each have this many boxes and links in total.
-_MAX_EXPANDED = 2_000
+MAX_PARTS = 60
 
 
 class _Node(NamedTuple):
@@ -63,70 +62,7 @@ class _Line(NamedTuple):
     is_reversed: bool = False
 
 
-def arrange(picture: Picture, focus: Focus) -> None:
-    """Lay out `picture`, and add a layout for each way to expand its brokers. Only an overview uses `focus`."""
-    if not picture.brokers:
-        return
-    if picture.broker_sets:
-        _add_notes(picture, arrange_overview(picture, picture, focus))
-        return
-    brokers, links = groups(picture)
-    is_large = len(picture.brokers) > FEW_BROKERS and not picture.clients and not picture.parts
-    layout = _Arrangement(picture, brokers, links, ()).fill(picture, may_compact=is_large)
-    _add_notes(picture, layout)
-    sizes = Counter(part.broker for part in picture.parts)
-    expandable = [members[0] for members in brokers if len(members) == 1 and members[0] in sizes and layout.routed]
-    parts = sum(sizes[broker] for broker in expandable)
-    # One layout expands all brokers if their parts fit. Each of the others expands one broker.
-    choices: list[tuple[int, ...]] = []
-    if len(expandable) > 1 and parts <= _MAX_PARTS:
-        choices.append(tuple(expandable))
-    size = len(layout.centres) + len(layout.paths)
-    max_layouts = max(1, _MAX_EXPANDED // (size + _MAX_PARTS))
-    choices += [(broker,) for broker in expandable[:max_layouts]]
-    for expanded in choices:
-        sheet = Sheet(expanded=expanded)
-        if _Arrangement(picture, brokers, links, expanded).fill(sheet).routed:
-            picture.expansions.append(sheet)
-    cluster_members = sum(part.shape == "member" and part.broker in expandable for part in picture.parts)
-    if picture.expansions and len(layout.centres) + parts - cluster_members <= _FEW_BOXES:
-        picture.first_expansion = 0
-    else:
-        at_fault = {part.broker for part in picture.parts if part.fault == "fault"}
-        showing = (number for number, drawn in enumerate(picture.expansions) if at_fault.intersection(drawn.expanded))
-        picture.first_expansion = next(showing, None)
-
-
-def arrange_overview(picture: Picture, sheet: Sheet, focus: Focus) -> DiagramLayout:
-    """Fill `sheet` with the most detailed overview that is readable."""
-    by_entry = Overview(picture, (), focus)
-    choices = [(by_entry, False), (by_entry, True)]
-    if opened := first_values(picture):
-        choices.insert(0, (Overview(picture, opened, focus), False))
-    for overview, is_brief in choices:
-        layout = _OverviewArrangement(picture, overview, is_brief=is_brief).fill(sheet, may_compact=is_brief)
-        if layout.is_readable:
-            break
-    sheet.opened_sets = () if overview is by_entry else opened
-    for line in filter(overview.is_inside, overview.lines):
-        box = next(box for box in sheet.boxes if picture.links[line[0]].tail in box.members)
-        loop = f"M{box.x + box.width / 2 - 12:.1f} {box.y - box.height / 2:.1f}a12 12 0 1 1 12 12"
-        sheet.connectors.append(DrawnConnector(line, loop))
-    return layout
-
-
-def _add_notes(picture: Picture, layout: DiagramLayout) -> None:
-    if picture.warning:
-        picture.notes.append(picture.warning)
-    elif not layout.routed:
-        picture.notes.append(
-            f"The diagram has more than {MAX_ROUTED} brokers or links, so its links are straight and have no labels."
-        )
-    elif layout.lacks_labels:
-        picture.notes.append("Some links have no room for a label. Select a link to see its filters and latency.")
-
-
-class _Arrangement:
+class Arrangement:
     """The nodes and lines of one layout. The nodes of brokers come first, and then those of clients and parts."""
 
     def __init__(
@@ -146,37 +82,73 @@ class _Arrangement:
         self._part_box = {member: box for box, node in numbered for member in node.members}
         self._broker_at = {box: picture.parts[part].broker for part, box in self._part_box.items()}
         self._links = [*map(self._link_line, links)]
-        #: The boxes in each site. Frames cannot overlap, so a layout with expanded brokers shows no sites.
-        self._sites: dict[str, list[int]] = defaultdict(list)
-        framed = set() if expanded else framed_sites(picture)
-        for box, members in enumerate(brokers):
-            site, *other_sites = {picture.brokers[member].site for member in members}
-            if site in framed and not other_sites:
-                self._sites[site].append(box)
+        # Frames cannot overlap, so a layout with expanded brokers shows no sites or teams.
+        self._sites = {} if expanded else self._site_boxes()
+        self._teams = [] if expanded else self._team_boxes()
 
-    def fill(self, sheet: Sheet, *, may_compact: bool = False) -> DiagramLayout:
-        """Set the shapes and the size of `sheet`. With `may_compact`, give up frames and labels to stay readable."""
+    def _site_boxes(self) -> dict[str, list[int]]:
+        """Return the boxes in each site that gets a frame."""
+        sites: dict[str, list[int]] = defaultdict(list)
+        framed = framed_sites(self._picture)
+        for box, node in enumerate(self._brokers):
+            site, *other_sites = {self._picture.brokers[member].site for member in node.members}
+            if site in framed and not other_sites:
+                sites[site].append(box)
+        return sites
+
+    def _team_boxes(self) -> list[list[int]]:
+        """Return the boxes of each team that has several of its own, outside the frames of sites."""
+        taken = {box for boxes in self._sites.values() for box in boxes}
+        teams = []
+        for team in self._candidate_teams():
+            boxes = sorted({self._box_of[member] for member in team})
+            is_alone = sum(len(self._brokers[box].members) for box in boxes) == len(team)
+            if is_alone and 1 < len(boxes) < len(self._brokers) and taken.isdisjoint(boxes):
+                teams.append(boxes)
+                taken.update(boxes)
+        return teams
+
+    def _candidate_teams(self) -> list[list[int]]:
+        return self._picture.teams
+
+    def _fork_key(self, line: _Line) -> Hashable | None:
+        """Return what the lines that share a label have in common: their text and their entry."""
+        if not line.label.lines or line.is_directed:
+            return None
+        return tuple(line.label.lines), frozenset(line.label.faulty), self._picture.links[line.members[0]].entry
+
+    def _is_paired(self, line: _Line) -> bool:
+        links = self._picture.links
+        return links[line.members[0]].one_way and self._box_of[links[line.members[-1]].tail] != line.tail
+
+    def fill(self, sheet: Sheet, height: float, *, may_compact: bool = False) -> DiagramLayout:
+        """Set the shapes and the size of `sheet`. With `may_compact`, give up frames and labels to fit `height`."""
         picture, uses, bindings = self._picture, self._uses(), self._bindings()
         nodes = [*self._brokers, *self._clients, *self._parts]
-        lines = [*self._links, *(line for line, _ in uses), *bindings]
+        others = [*(line for line, _ in uses), *bindings]
+        lines = [*self._links, *others]
         sizes = tuple(node.label.size((_BOX_PADDING[0] + extra_width(node.shape), _BOX_PADDING[1])) for node in nodes)
-        edges = (*map(_edge, lines), *self._ties([line for line, _ in uses]))
-        layout = self._lay_out(sizes, edges)
-        if may_compact and layout.routed and not layout.is_readable:
+        one_way = [picture.links[line.members[0]].one_way and not self._is_paired(line) for line in self._links]
+        forked = with_forks([*map(_edge, self._links)], [*map(self._fork_key, self._links)], one_way)
+        edges = (*forked, *map(_edge, others), *self._ties([line for line, _ in uses]))
+        layout = self._lay_out(sizes, edges, height)
+        sheet.sites, is_legible = self._site_frames(layout)
+        layout = layout._replace(has_crossed_caption=not is_legible)
+        if may_compact and layout.routed and not layout.fits(height):
             layout = lay_out_compactly(sizes, edges) or layout
+            sheet.sites = sheet.sites if layout.frames else []
         boxes = (
             DrawnBox(node.members, *centre, *size, node.label.placed(centre), outline(node.shape, centre, size))
             for node, centre, size in zip(nodes, layout.centres, sizes, strict=True)
         )
-        connectors = map(_connector, lines, layout.paths, layout.labels)
+        connectors = map(_connector, lines, edges, layout.paths, layout.labels)
         sheet.width, sheet.height = layout.width, layout.height
-        sheet.sites = [*map(self._site_frame, self._sites, layout.frames)]
-        sheet.frames = () if self._sites else layout.frames
+        sheet.frames = layout.frames if self._expanded else ()
         # Each list takes its share from the two iterators, in the order of `nodes` and `lines`.
         sheet.boxes = [*islice(boxes, len(self._brokers))]
         sheet.client_boxes = [*islice(boxes, len(self._clients))]
         sheet.part_boxes = [*boxes]
-        sheet.connectors = [*islice(connectors, len(self._links))]
+        sheet.connectors = [next(connectors)._replace(is_paired=self._is_paired(line)) for line in self._links]
         sheet.client_connectors = [_client_connector(next(connectors), client_links) for _, client_links in uses]
         sheet.part_connectors = [*connectors]
         add_member_rows(picture, sheet, [MemberBox(node.members, node.label) for node in self._members])
@@ -186,15 +158,15 @@ class _Arrangement:
         sheet.legend = legend_of(((node.shape, node.noun) for node in (*nodes, *self._members)), kinds)
         return layout
 
-    def _lay_out(self, sizes: tuple[Point, ...], edges: tuple[Edge, ...]) -> DiagramLayout:
+    def _lay_out(self, sizes: tuple[Point, ...], edges: tuple[Edge, ...], height: float) -> DiagramLayout:
         inside: dict[int, list[int]] = defaultdict(list)
         for box, broker in self._broker_at.items():
             inside[broker].append(box)
-        frames = tuple((self._box_of[broker], *boxes) for broker, boxes in inside.items())
-        if self._sites:
-            frames = tuple(map(tuple, self._sites.values()))
+        frames = [Frame((self._box_of[broker], *boxes), is_broker=True) for broker, boxes in inside.items()]
+        frames += (Frame(tuple(boxes), _SITE_MARGIN) for boxes in self._sites.values())
+        frames += (Frame(tuple(boxes), _TEAM_MARGIN) for boxes in self._teams)
         try:
-            return lay_out(sizes, edges, frames, _SITE_MARGIN if self._sites else FRAME_MARGIN)
+            return self._placed(sizes, edges, tuple(frames), height)
         except ImportError as error:
             # The Linux wheels link to system libraries that minimal container images lack.
             self._picture.warning = (
@@ -203,13 +175,25 @@ class _Arrangement:
             )
             return on_circle(sizes, edges)
 
-    def _site_frame(self, site: str, frame: tuple[float, float, float, float]) -> DrawnZone:
-        left, top, width, _ = frame
-        caption = Label([shortened(site, fitting_characters(width - _BOX_PADDING[0]))])
-        # Links mostly enter a frame at its middle, so the caption stands in the corner.
-        centre = round(left + caption.size(_BOX_PADDING)[0] / 2, 1), round(top + _SITE_MARGIN / 2, 1)
-        members = [member for box in self._sites[site] for member in self._brokers[box].members]
-        return DrawnZone(members, frame, caption.placed(centre), is_fixed=True)
+    def _placed(
+        self, sizes: tuple[Point, ...], edges: tuple[Edge, ...], frames: tuple[Frame, ...], height: float
+    ) -> DiagramLayout:
+        return lay_out(sizes, edges, frames, height)
+
+    def _site_frames(self, layout: DiagramLayout) -> tuple[list[DrawnZone], bool]:
+        """Return the frames of the sites and teams, and whether each caption has a place that no link crosses."""
+        pieces = [piece for path in layout.paths for piece in pieces_of(path)] if self._sites and layout.frames else []
+        frames, is_legible = [], True
+        named = [*self._sites.items(), *(("", boxes) for boxes in self._teams)]
+        for (site, boxes), area in zip(named, layout.frames, strict=False):
+            members = [member for box in boxes for member in self._brokers[box].members]
+            frames.append(DrawnZone(members, area, [], is_fixed=True))
+            if site:
+                caption = Label([shortened(site, fitting_characters(area[2] - _BOX_PADDING[0]))])
+                centre, is_free = _caption_centre(caption, area, pieces)
+                frames[-1].label.extend(caption.placed(centre))
+                is_legible &= is_free
+        return frames, is_legible
 
     def _broker_node(self, members: list[int]) -> _Node:
         """Return the node for one broker, or for a group of `members`.
@@ -246,9 +230,9 @@ class _Arrangement:
         ordered = sorted(
             self._parts_at[broker], key=lambda part: (not parts[part].fault, parts[part].shape != "exchange")
         )
-        boxes = [[number] for number in sorted(ordered[:_MAX_PARTS])]
+        boxes = [[number] for number in sorted(ordered[:MAX_PARTS])]
         others: dict[Shape, list[int]] = defaultdict(list)
-        for number in ordered[_MAX_PARTS:]:
+        for number in ordered[MAX_PARTS:]:
             others[parts[number].shape].append(number)
         for members in (*boxes, *others.values()):
             first = parts[members[0]]
@@ -264,6 +248,8 @@ class _Arrangement:
         if all(link.latency for link in links):
             texts.append(common_text([link.latency for link in links]))
         first = links[0]
+        if first.kind == "standby":
+            texts = []  # Its primary link has the label.
         # Messages pass through managed resources in one direction, which the layout can follow.
         is_directed = self._picture.brokers[first.tail].shape not in ("broker", "member")
         return _Line(members, self._box_of[first.tail], self._box_of[first.head], label_of(texts, faulty), is_directed)
@@ -324,18 +310,51 @@ class _Arrangement:
                 yield Edge(read, written, is_directed=True, layers=2)
 
 
-class _OverviewArrangement(_Arrangement):
-    """The nodes and lines of an overview, without the links inside its boxes."""
+class OverviewArrangement(Arrangement):
+    """The nodes and lines of an overview."""
 
     def __init__(self, picture: Picture, overview: Overview, *, is_brief: bool) -> None:
         self._overview, self._is_brief = overview, is_brief
-        between = [line for line in overview.lines if not overview.is_inside(line)]
-        super().__init__(picture, [box.members for box in overview.boxes], between, ())
-        # A frame must hold all the brokers of its site.
-        sizes = Counter(broker.site for broker in picture.brokers)
-        for site, boxes in [*self._sites.items()]:
-            if sum(len(overview.boxes[box].members) for box in boxes) < sizes[site]:
-                del self._sites[site]
+        super().__init__(picture, [box.members for box in overview.boxes], overview.between, ())
+
+    def fill(self, sheet: Sheet, height: float, *, may_compact: bool = False) -> DiagramLayout:
+        """Fill `sheet`, and add a loop at the corner of each stack with links inside."""
+        layout = super().fill(sheet, height, may_compact=may_compact)
+        for line in self._overview.loops:
+            box = sheet.boxes[self._box_of[self._picture.links[line[0]].tail]]
+            right, top = round(box.x + box.width / 2, 1), round(box.y - box.height / 2, 1)
+            loop = f"M{right - 9:.1f} {top}a9 9 0 1 1 9 9"
+            sheet.connectors.append(DrawnConnector(line, loop, badge=(right + 6, top - 6), is_loop=True))
+        return layout._replace(lacks_labels=layout.lacks_labels or self._is_brief)
+
+    def _site_boxes(self) -> dict[str, list[int]]:
+        """Keep the sites whose frame would hold all their brokers, in several boxes."""
+        sizes = Counter(broker.site for broker in self._picture.brokers)
+        sites = {}
+        for site, boxes in super()._site_boxes().items():
+            if boxes[1:] and sum(len(self._brokers[box].members) for box in boxes) == sizes[site]:
+                sites[site] = boxes
+        return sites
+
+    def _candidate_teams(self) -> list[list[int]]:
+        """Add the small sets, whose brokers a focus may have divided."""
+        small = [brokers.members for brokers in self._overview.closed_sets if len(brokers.members) <= MAX_NAMED]
+        return [*self._picture.teams, *small]
+
+    def _fork_key(self, line: _Line) -> Hashable | None:
+        """Ignore the entries, of which a line may have several. Keep the path and the failure of a focus apart."""
+        focus, first = self._overview.focus, self._picture.links[line.members[0]]
+        if not line.label.lines or {first.tail, first.head} <= focus.brokers:
+            return None
+        return tuple(line.label.lines), frozenset(line.label.faulty), line.members[0] in focus.failed_links
+
+    def _placed(
+        self, sizes: tuple[Point, ...], edges: tuple[Edge, ...], frames: tuple[Frame, ...], height: float
+    ) -> DiagramLayout:
+        """Leave a layer for a label in each link, so that the boxes stand in tiers."""
+        if any(edge.label for edge in edges):
+            edges = tuple(edge._replace(layers=2) for edge in edges)
+        return lay_out(sizes, edges, frames, height, may_spread=True)
 
     def _broker_node(self, members: list[int]) -> _Node:
         node = super()._broker_node(members[:1])
@@ -346,6 +365,20 @@ class _OverviewArrangement(_Arrangement):
     def _link_line(self, members: list[int]) -> _Line:
         label = self._overview.line_label(members, is_brief=self._is_brief)
         return super()._link_line(members[:1])._replace(members=members, label=label)
+
+
+def _caption_centre(caption: Label, frame: Area, pieces: Sequence[Piece]) -> tuple[Point, bool]:
+    """Return the first place at the top or the bottom of a frame that no link crosses, and whether there is one."""
+    left, top, width, height = frame
+    padded = caption.size(_BOX_PADDING)[0]
+    centres = []
+    for offset in range(0, max(1, int(width - padded)), _CAPTION_STEP):
+        for y in (top + _SITE_MARGIN / 2, top + height - _SITE_MARGIN / 2):
+            centres.append((round(left + offset + padded / 2, 1), round(y, 1)))
+    for centre in centres:
+        if not any(enters(piece, area_around(centre, caption.size((2, 0)))) for piece in pieces):
+            return centre, True
+    return centres[0], False
 
 
 def _by_part(link: ClientLink, boxes: dict[tuple[int, Shape, str], int]) -> Iterator[tuple[int | None, ClientLink]]:
@@ -374,12 +407,13 @@ def _edge(line: _Line) -> Edge:
     return Edge(line.tail, line.head, size, is_directed=line.is_directed, is_reversed=line.is_reversed)
 
 
-def _connector(line: _Line, path: str, centre: Point | None) -> DrawnConnector:
+def _connector(line: _Line, edge: Edge, path: str, centre: Point | None) -> DrawnConnector:
+    pieces = pieces_of(path)
+    badge = middle_of(pieces[-1] if edge.hub == edge.tail else pieces[0])
     if centre is None:
-        return DrawnConnector(line.members, path)
-    width, height = line.label.size(_LINK_PADDING)
-    frame = round(centre[0] - width / 2, 1), round(centre[1] - height / 2, 1), width, height
-    return DrawnConnector(line.members, path, line.label.placed(centre), frame)
+        return DrawnConnector(line.members, path, badge=badge)
+    frame = area_around(centre, line.label.size(_LINK_PADDING))
+    return DrawnConnector(line.members, path, line.label.placed(centre), frame, badge)
 
 
 def _client_connector(connector: DrawnConnector, links: Sequence[ClientLink]) -> ClientConnector:

@@ -34,6 +34,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, joined
 from momlint.base.search import reachable
 from momlint.lint.working_links import without_broken_links
+from momlint.report.causes import by_cause
 from momlint.tools.view.bridged_routes import BridgedRoutes
 from momlint.tools.view.drawing import MAX_TOPICS, add_topics, drawn
 from momlint.tools.view.flows import flows_of
@@ -50,7 +51,7 @@ from momlint.tools.view.form import (
     Status,
 )
 from momlint.tools.view.requirements import add_requirements
-from momlint.tools.view.scenarios import state_of, tolerated_failures
+from momlint.tools.view.scenarios import FailuresByName, state_of, tolerated_failures
 from momlint.tools.view.standbys import Standbys
 
 if TYPE_CHECKING:
@@ -64,6 +65,10 @@ if TYPE_CHECKING:
 MAX_PAIRS = 4_000
 #: The maximum number of searches for the paths from leaves whose footprint comes from another leaf.
 _MAX_SEARCHES = 50
+#: The number of findings whose lost message is followed, times the directions of links.
+_WITNESS_WORK = 50_000
+#: The flows from each broker have a bit for every broker and link. Above this many bits, a page has no flows.
+_MAX_FLOW_BITS = 40_000_000
 #: Outcomes from best to worst.
 _RANKS: tuple[Status, ...] = ("ok", "moved", "many", "endless", "lost", "cut")
 
@@ -131,12 +136,28 @@ def draw(
             picture.states.pop()
 
     add_topics(picture, loaded, topology.topics, places)
-    if records:
+    pathless = _without_path(findings, most=max(1, _WITNESS_WORK // max(1, len(relay.arcs))))
+    if records or pathless:
         routes = BridgedRoutes(loaded, picture, places, standbys, declared=relay, working=working)
-        working_scenarios = [replace(drawn_scenario, normal=working) for drawn_scenario in scenarios]
-        add_requirements(picture, list(routes.trace(working_scenarios, records, seconds)))
-        copies.mark_covered()
+        failures = FailuresByName(relay)
+        for finding in pathless:
+            if finding.witness and (failure := failures.of(finding.witness)) is not None:
+                routes.trace_witness(finding, replace(failure, normal=working), seconds)
+        if records:
+            working_scenarios = [replace(drawn_scenario, normal=working) for drawn_scenario in scenarios]
+            add_requirements(picture, list(routes.trace(working_scenarios, records, seconds)))
+            copies.mark_covered()
     return picture
+
+
+def _without_path(findings: Sequence[Finding], most: int) -> list[Finding]:
+    """Return the worst findings of a report whose witness names only the ends of a route."""
+    pathless = []
+    for finding in by_cause(findings):
+        witness = finding.witness
+        if witness and witness.source and witness.destination and not (witness.walk or witness.paths):
+            pathless.append(finding)
+    return sorted(pathless, key=lambda finding: finding.severity.rank)[:most]
 
 
 class _Copies:
@@ -161,6 +182,10 @@ class _Copies:
     def trace(self, findings: Sequence[Finding], seconds: float, *, has_failures: bool) -> bool:
         """Add the flows and the pairs of normal operation. Return False if the search is too large for the pairs."""
         outcomes, relay = self.outcomes, self.outcomes.relay
+        if len(relay.outs) * (len(relay.outs) + len(relay.arcs)) > _MAX_FLOW_BITS:
+            self.picture.notes.append("The page shows only the routes of requirements: the brokers are too many.")
+            self.picture.lacks_pairs = True
+            return False
         rank = outcomes.rank
         # The pairs after a failure need the outcomes of every origin.
         needs_all = outcomes.size <= REDUCE_FROM or (relay.wanted and has_failures)
@@ -206,6 +231,7 @@ class _Copies:
         if len(footprints) > MAX_TOPICS or len(picture.pairs) > MAX_PAIRS or self._searches > _MAX_SEARCHES:
             picture.notes.append(f"Only some paths of the {counted(len(footprints), 'topic pattern')} are shown.")
             del picture.pairs[MAX_PAIRS:]
+            picture.lacks_pairs = True
         index = {name: number for number, name in enumerate(names)}
         topics = {(subject.name, subject.publishers): number for number, subject in enumerate(picture.topics)}
         for finding in findings:

@@ -12,11 +12,12 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import islice
+from itertools import chain, islice, product
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import time_limit, written_time
+from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.route_results import Result, RouteResults, RouteSet, ScenarioResults
 from momlint.analysers.bridged.search.arrivals import members_of
@@ -30,6 +31,7 @@ from momlint.tools.view.bridged_lengths import LongestRoute, longest_routes
 from momlint.tools.view.conditions import HopConditions
 from momlint.tools.view.form import DrawnPath, Pair, PairDelivery, Picture, RouteEnd, SourceLocations, Status
 from momlint.tools.view.requirements import MAX_ALL_ROUTES, MAX_ROUTES, VIOLATIONS, Traced
+from momlint.tools.view.results import LostMessage
 from momlint.tools.view.route_paths import RoutePaths, Trail, hops_of
 
 if TYPE_CHECKING:
@@ -37,7 +39,7 @@ if TYPE_CHECKING:
 
     from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.bridged.model.requirements import Requirement
-    from momlint.analysers.bridged.model.scenarios import Scenario
+    from momlint.findings import Finding
     from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic
@@ -46,8 +48,12 @@ if TYPE_CHECKING:
 
 #: The numbers of requirements whose paths are drawn and whose budgets are measured, times the scenarios.
 _MAX_PATHS, _MAX_MEASURED = 1_500, 20_000
+#: The requirements whose paths are drawn, times the scenarios and the links. A page has those of a few in any case.
+_PATH_WORK, _FEWEST_PATHS = 2_000_000, 10
 #: Of the brokers in ``never`` that no message reaches, the page lists this many over all requirements.
 _MAX_BLOCKED = 2_000
+#: This many routes between the ends of a witness are searched for its lost message.
+_MAX_CANDIDATES = 20
 
 T = TypeVar("T")
 _STATUSES: Final[dict[Result, Status]] = {
@@ -131,6 +137,62 @@ class BridgedRoutes:
                 lengths,
             )
 
+    def trace_witness(self, finding: Finding, scenario: Scenario, seconds: float) -> None:
+        """Add the path of the lost message of a finding whose witness names only the ends of a route."""
+        assert finding.witness is not None
+        traced = _within(cpu_seconds() + seconds, partial(self._lost_message, finding, scenario))
+        if traced is not None:
+            self._picture.lost_messages[finding.witness] = traced
+
+    def _lost_message(self, finding: Finding, scenario: Scenario) -> LostMessage | None:
+        """Search the routes of a finding for a lost message, first as the links are written and then under picks.
+
+        If every message can arrive, return the path of the first, which a choice at run time may divert.
+        """
+        routes = [*islice(self._between_ends(finding, scenario), _MAX_CANDIDATES)]
+        picked = islice(_single_picks(scenario, routes), _MAX_CANDIDATES)
+        for attempt, route in chain(product([scenario], routes), product(picked, routes[:2])):
+            if (traced := self._lost_on(route, attempt, may_arrive=False)) is not None:
+                return traced
+        return self._lost_on(routes[0], scenario, may_arrive=True) if routes else None
+
+    def _lost_on(self, route: Requirement, scenario: Scenario, *, may_arrive: bool) -> LostMessage | None:
+        """Return the message that a requirement with one publisher and one subscriber loses, if there is one."""
+        everything, moved, picture = self._results.requirements, scenario.moved, self._picture
+        key, (home,), (home_subscriber,) = route.topic.name, route.publishers, route.subscribers
+        source, subscriber = moved.publishers.get(home, home), home_subscriber.moved(moved.subscribers)
+        if source is None or subscriber is None:
+            return None
+        trail = RoutePaths(scenario, everything, [route]).trail(key, source, subscriber, is_lost=True)
+        if trail.is_accepted and not may_arrive:
+            return None
+        description = self._loss(trail, source, subscriber.broker, self._name(subscriber.broker))
+        way, usual = picture.way(self._drawn(source, trail, description, arrives=False)), None
+        if scenario.failed:
+            normal = RoutePaths(Scenario(scenario.normal, ()), everything, [route])
+            trail = normal.trail(key, home, home_subscriber, is_lost=False)
+            usual = picture.way(self._drawn(home, trail, "", arrives=trail.is_accepted))
+        arcs = (
+            arc for arc in scenario.changed.values() if arc and (arc.tail == source or arc.head == subscriber.broker)
+        )
+        return LostMessage(way, usual, tuple(map(self._standbys.of, arcs)))
+
+    def _between_ends(self, finding: Finding, scenario: Scenario) -> Iterator[Requirement]:
+        """Yield each route between the ends of a finding's witness as a requirement, those of its topics first."""
+        witness, moved = finding.witness, scenario.moved
+        assert witness is not None
+        numbers = {mask(broker.id): number for number, broker in enumerate(self._picture.brokers)}
+        source, destination = numbers.get(witness.source or ""), numbers.get(witness.destination or "")
+        # A witness may name the broker that has taken over an end.
+        sources = {source, *(home for home, target in moved.publishers.items() if target == source)}
+        goals = {destination, *(home for home, target in moved.subscribers.items() if target == destination)}
+        topics = set(finding.affected.topics if finding.affected else ())
+        for requirement in sorted(self._results.requirements, key=lambda entry: entry.label not in topics):
+            for home in filter(sources.__contains__, requirement.publishers):
+                for subscriber in requirement.subscribers:
+                    if subscriber.broker in goals or (subscriber.queue and subscriber.queue.broker in goals):
+                        yield requirement._replace(publishers=(home,), subscribers=(subscriber,), never=(), readers=())
+
     def _most_useful_first(self, records: Mapping[str, RequirementState]) -> list[str]:
         """Order the keys: those that do not hold come first, and the entries of ``topics`` take turns."""
         turns: Counter[tuple[str, int]] = Counter()
@@ -144,6 +206,7 @@ class BridgedRoutes:
     def _worth_paths(self, keys: Sequence[str], chosen: Mapping[str, Sequence[_Route]], scenarios: int) -> list[_Route]:
         """Return the routes whose paths to draw in a number of `scenarios`."""
         most = max(MAX_ROUTES, _MAX_PATHS // max(1, scenarios))
+        most = min(most, max(_FEWEST_PATHS, _PATH_WORK // max(1, scenarios * len(self._picture.links))))
         if len(keys) > most:
             self._picture.notes.append(f"The page has the paths of {most:,} of {len(keys):,} requirements.")
         return [route for key in keys[:most] for route in chosen[key]]
@@ -377,6 +440,16 @@ class BridgedRoutes:
 
     def _name(self, broker: int) -> str:
         return self._picture.brokers[broker].id
+
+
+def _single_picks(scenario: Scenario, routes: Sequence[Requirement]) -> Iterator[Scenario]:
+    """Yield a scenario under each other pick of one address, starting with the addresses at the ends of some routes."""
+    ends = {end for route in routes for end in (*route.publishers, route.subscribers[0].broker)}
+    links = [link for link in scenario.normal.topology.links if link.address_choices]
+    links.sort(key=lambda link: ends.isdisjoint((link.tail, link.head)))
+    choices = {choice.name: choice for link in links for choice in link.address_choices}
+    for name, choice in choices.items():
+        yield from (replace(scenario, way={name: position}) for position in range(1, len(choice.brokers)))
 
 
 def _longest_by_unit(measured: Sequence[LongestRoute]) -> list[LongestRoute]:

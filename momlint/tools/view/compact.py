@@ -7,18 +7,26 @@ label only if there is room for it. All lengths are in pixels.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import lru_cache
 from itertools import combinations
 
-from momlint.tools.view.layout import INCH, DiagramLayout, Edge, Point, rough_positions, run_graphviz, straight
+from momlint.tools.view.curves import Piece, Point, area_around, enters, overlap, pieces_of
+from momlint.tools.view.layout import (
+    CASE_HEIGHT,
+    INCH,
+    WIDTH,
+    DiagramLayout,
+    Edge,
+    rough_positions,
+    run_graphviz,
+    straight,
+)
 
-_WIDTH, _HEIGHT, _MARGIN = 970, 580, 16
+_WIDTH, _HEIGHT, _MARGIN = WIDTH, CASE_HEIGHT, 16
 _MIN_GAP = 10
 #: Routing more links around the boxes takes too long.
 _MAX_LINKS = 200
-#: The number of points of each curve at which a label may stand.
-_SAMPLES = 16
 
 
 @lru_cache(maxsize=8)
@@ -34,13 +42,13 @@ def lay_out_compactly(sizes: tuple[Point, ...], edges: tuple[Edge, ...]) -> Diag
     statements += (f"{edge.tail} -> {edge.head} [key={number}]" for number, edge in enumerate(edges))
     graph = run_graphviz("nop", statements)
 
-    paths, curves = [], []
+    paths = []
     for number, edge in enumerate(edges):
         spline = (graph.get_edge(edge.tail, edge.head, str(number)).attr["pos"] or "").split()
         points = [complex(*map(float, text.split(","))) for text in spline]
         texts = [f"{point.real:.1f} {point.imag:.1f}" for point in points]
         paths.append(f"M{texts[0]}C{' '.join(texts[1:])}" if points else straight(centres, sizes, edge))
-        curves.append([*_along(points)])
+    curves = [pieces_of(path)[0] for path in paths]
     labels = _label_centres([*zip(centres, sizes, strict=True)], edges, curves)
     lacks_labels = any(edge.label and centre is None for edge, centre in zip(edges, labels, strict=True))
     return DiagramLayout(centres, paths, labels, _WIDTH, _HEIGHT, lacks_labels=lacks_labels)
@@ -100,34 +108,23 @@ def _assigned(rows: Sequence[Sequence[Point]], count: int, edges: Sequence[Edge]
     return cells[:count]
 
 
-def _along(points: Sequence[complex]) -> Iterator[Point]:
-    """Yield some points of a cubic Bézier spline."""
-    for first in range(0, len(points) - 3, 3):
-        for sample in range(_SAMPLES):
-            done = sample / _SAMPLES
-            weights = (1 - done) ** 3, 3 * (1 - done) ** 2 * done, 3 * (1 - done) * done**2, done**3
-            point = sum(weight * control for weight, control in zip(weights, points[first:], strict=False))
-            yield round(point.real, 1), round(point.imag, 1)
-
-
 def _label_centres(
-    boxes: Sequence[tuple[Point, Point]], edges: Sequence[Edge], curves: Sequence[Sequence[Point]]
+    boxes: Sequence[tuple[Point, Point]], edges: Sequence[Edge], curves: Sequence[Piece]
 ) -> list[Point | None]:
     """Place each label near the middle of its link, where it covers no box, label or other link."""
-    taken = [*boxes]
+    taken = [area_around(*box) for box in boxes]
     centres: list[Point | None] = [None] * len(edges)
     for number, (edge, curve) in enumerate(zip(edges, curves, strict=True)):
         if edge.label is None:
             continue
         width, height = edge.label
-        obstacles = taken + [(point, (0.0, 0.0)) for other in curves if other is not curve for point in other]
+        others = [other for other in curves if other is not curve]
         for _, (x, y) in sorted((abs(2 * index - len(curve)), point) for index, point in enumerate(curve)):
+            area = area_around((x, y), (width + 4, height + 4))
             is_inside = width <= 2 * min(x, _WIDTH - x) and height <= 2 * min(y, _HEIGHT - y)
-            if is_inside and not any(
-                2 * abs(x - centre[0]) < width + size[0] + 4 and 2 * abs(y - centre[1]) < height + size[1] + 4
-                for centre, size in obstacles
-            ):
+            is_free = is_inside and not any(overlap(area, other) for other in taken)
+            if is_free and not any(enters(other, area) for other in others):
                 centres[number] = x, y
-                taken.append(((x, y), edge.label))
+                taken.append(area)
                 break
     return centres

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Literal
 
+from momlint.base.components import DisjointSets
 from momlint.base.phrasing import arrow, joined
 from momlint.findings.masking import mask
 from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Shape, SourceLocations
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Broker, Link, Topic
+    from momlint.model.topology.resolved import Broker, Link, Topic, Topology
 
 #: The maximum number of topics in a page.
 MAX_TOPICS = 3_000
 #: The maximum number of filters in a link's description.
 _MAX_FILTERS = 6
+#: More brokers that stand in for each other are a tier, and no team.
+_MAX_TEAM = 6
 #: The shape for each noun. Any other noun is drawn as a resource.
 _SHAPES: dict[str, Shape] = {
     "broker": "broker",
@@ -44,28 +48,68 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         picture.brokers.append(DrawnBroker(shown, about, at, broker.external, noun=noun, shape=shape, site=site))
         for place in (broker.place, broker.place.key):
             picture.broker_sources.setdefault(places.position(loaded, place), set()).add(number)
+    entries: dict[object, int] = {}
     for number, link in enumerate(topology.links):
         at = places.of(loaded, link.place)
-        filters = _filters(link) if kind == "relayed" and not is_content else ()
+        filters = _filters(link, topology) if kind == "relayed" and not is_content else ()
         id_ = arrow(picture.brokers[end].id for end in (link.tail, link.head)) if is_content else link.id
-        drawn_link = DrawnLink(id_, link.tail, link.head, link.one_way, _about_link(link), at, filters=filters)
+        source = places.position(loaded, link.place)
+        entry_number = entries.setdefault(source, len(entries))
+        drawn_link = DrawnLink(
+            id_, link.tail, link.head, link.one_way, _about_link(link), at, filters=filters, entry=entry_number
+        )
         if link.has_latency:
             forth, back = link.latency_ms, link.latency_ms_back
             latencies = (forth,) if back is None else (forth, back)
             drawn_link = drawn_link._replace(latency=f"{_both(forth, back)} ms", latencies_ms=latencies)
         picture.links.append(drawn_link)
-        picture.link_sources.setdefault(places.position(loaded, link.place), set()).add(number)
+        picture.link_sources.setdefault(source, set()).add(number)
         for row, entry in enumerate(link.filters or ()):
             position = places.position(loaded, entry.place)
             picture.link_sources.setdefault(position, set()).add(number)
             picture.filter_sources.setdefault(position, set()).add((number, row))
+    picture.teams, picture.failure_units = _teams(topology), _failure_units(topology)
+    if topology.uplinks == "one":
+        degrees = Counter(end for link in topology.links for end in (link.tail, link.head))
+        edges = (number for number, broker in enumerate(topology.brokers) if not broker.transit)
+        picture.choosers = frozenset(edge for edge in edges if degrees[edge] > 1)
     return picture
 
 
-def _filters(link: Link) -> tuple[str, ...]:
-    """Describe each filter of a link and its remapping, such as ``status → site/1/status``."""
+def _teams(topology: Topology) -> list[list[int]]:
+    """Return the brokers of each cluster, and then the few that take over from each other or are standby addresses."""
+    numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
+    clusters = []
+    for cluster in topology.clusters:
+        clusters.append([numbers[member.broker] for member in cluster.members if member.broker in numbers])
+    replacements = {(broker, targets.brokers) for broker, targets in topology.takeover.items()}
+    replacements.update((end, tuple(standbys)) for link in topology.links for end, standbys in link.alternatives)
+    partners: DisjointSets[int] = DisjointSets()
+    for broker, others in replacements:
+        for other in others:
+            partners.join(broker, other)
+    in_clusters = {member for cluster in clusters if cluster[1:] for member in cluster}
+    by_root: dict[int, list[int]] = defaultdict(list)
+    for number in range(len(topology.brokers)):
+        if number not in in_clusters:
+            by_root[partners.root(number)].append(number)
+    teams = [*clusters, *(team for team in by_root.values() if len(team) <= _MAX_TEAM)]
+    return [team for team in teams if team[1:]]
+
+
+def _failure_units(topology: Topology) -> dict[str, tuple[tuple[int, ...], tuple[int, ...]]]:
+    by_connection: dict[str, list[int]] = defaultdict(list)
+    for number, link in enumerate(topology.links):
+        if link.connection is not None:
+            by_connection[link.connection].append(number)
+    groups = {group.name: (group.links, group.brokers) for group in topology.groups}
+    return groups | {name: (tuple(links), ()) for name, links in by_connection.items()}
+
+
+def _filters(link: Link, topology: Topology) -> tuple[str, ...]:
+    """Describe each filter of a link and its remapping, such as ``status → site/1/status``. Omit the default."""
     if link.filters is None:
-        return ("all topics",)
+        return ()
     descriptions = []
     for entry in link.filters:
         text, strip, add = mask(entry.filter), mask(entry.strip), mask(entry.add)
@@ -78,6 +122,8 @@ def _filters(link: Link) -> tuple[str, ...]:
         elif strip != add:
             text += f" → {add}{text.removeprefix(strip)}"
         descriptions.append(text)
+    if descriptions == [">"] and (link.filters[0].syntax or topology.syntax) == "nats":
+        return ()  # A reader writes this for a route, a gateway or a leaf node without permissions.
     return tuple(descriptions) or ("no topics",)
 
 

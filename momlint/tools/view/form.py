@@ -23,10 +23,10 @@ from momlint.source.node_names import NO_NAMES, NodeNames
 from momlint.tools.view.results import RequirementSummary  # noqa: F401  the target of the old name `Summary`
 
 if TYPE_CHECKING:
-    from momlint.findings import Place, Position
+    from momlint.findings import Finding, Place, Position, Witness
     from momlint.model.topology.load import LoadedTopology
     from momlint.readers.inputs.opened import Opened
-    from momlint.tools.view.results import DrawnRequirement
+    from momlint.tools.view.results import DrawnRequirement, LostMessage
 
 #: The outcome for a message: delivered, rerouted, lost, no path left, duplicated, looping, or exempt in the scenario.
 #: The route of a requirement can also be over a budget, forbidden and blocked, forbidden and open, or not proved.
@@ -60,7 +60,7 @@ class DrawnBroker(NamedTuple):
 
 
 class DrawnLink(NamedTuple):
-    """A link in the diagram. `filters` describes each topic filter, with secrets masked.
+    """A link in the diagram. `filters` describes each topic filter, with secrets masked, unless all topics pass.
 
     `faulty` holds the indices of the filters that a fault cites. A standby link shows where the link with the index
     `primary` connects if one of its ends fails. Standby links follow all others.
@@ -80,6 +80,8 @@ class DrawnLink(NamedTuple):
     #: The label of its latency, if the file states one.
     latency: str = ""
     latencies_ms: tuple[float, ...] = ()
+    #: The links that one entry or row declares have the same number.
+    entry: int = -1
 
 
 class BrokerSet(NamedTuple):
@@ -219,13 +221,18 @@ class DrawnZone(NamedTuple):
 class DrawnConnector(NamedTuple):
     """The shape of a link or a group's similar links. `path` is SVG path data from the first member's tail.
 
-    `frame` is the left, top, width and height of the label's background.
+    `frame` is the left, top, width and height of the label's background. `badge` is a point that no other line shares.
     """
 
     members: list[int]
     path: str
     label: Sequence[TextLine] = ()
     frame: tuple[float, float, float, float] | None = None
+    badge: tuple[float, float] = (0, 0)
+    #: Whether it stands for one-way links in both directions.
+    is_paired: bool = False
+    #: Whether its links join the brokers of one stack.
+    is_loop: bool = False
 
 
 class ClientConnector(NamedTuple):
@@ -266,7 +273,7 @@ class Sheet:
     part_boxes: list[DrawnBox] = field(default_factory=list)
     part_connectors: list[DrawnConnector] = field(default_factory=list)
     zones: list[DrawnZone] = field(default_factory=list)
-    #: The frame of each site. Its `members` are brokers.
+    #: The frame of each site and team. Its `members` are brokers.
     sites: list[DrawnZone] = field(default_factory=list)
     #: The text before each row of cluster members.
     headings: list[TextLine] = field(default_factory=list)
@@ -440,6 +447,8 @@ class Picture(Sheet):
     ways: list[DrawnPath] = field(default_factory=list)
     pairs: list[Pair] = field(default_factory=list)
     needed: bool = False
+    #: Whether `pairs` is only a sample.
+    lacks_pairs: bool = False
     notes: list[str] = field(default_factory=list)
     routes: list[Pair] = field(default_factory=list)
     requirements: list[DrawnRequirement] = field(default_factory=list)
@@ -454,6 +463,17 @@ class Picture(Sheet):
     part_links: list[PartLink] = field(default_factory=list)
     #: A diagram with broker sets is an overview. Each set follows its parent.
     broker_sets: list[BrokerSet] = field(default_factory=list)
+    #: The brokers of each cluster, and those that stand in for each other.
+    teams: list[list[int]] = field(default_factory=list)
+    #: The brokers that keep one of several uplinks.
+    choosers: frozenset[int] = frozenset()
+    #: The links and the brokers of each group and connection, by its name.
+    failure_units: dict[str, tuple[tuple[int, ...], tuple[int, ...]]] = field(default_factory=dict)
+    #: The message of each witness that names no path.
+    lost_messages: dict[Witness, LostMessage] = field(default_factory=dict)
+    #: The layouts of an overview for the first findings.
+    case_sheets: dict[Focus, Sheet] = field(default_factory=dict)
+    first_error: Finding | None = None
     expansions: list[Sheet] = field(default_factory=list)
     #: The index of the expansion that the diagram opens with, or None.
     first_expansion: int | None = None

@@ -9,6 +9,7 @@ from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.registry import analysers_of, complete
+from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.base.access import reason
 from momlint.base.read_cache import caching
 from momlint.compat.part_names import current_part_name
@@ -18,16 +19,18 @@ from momlint.readers.inputs import opening
 from momlint.readers.inputs.model import first_file
 from momlint.readers.inputs.opened import without_included
 from momlint.readers.inputs.units import units_of
+from momlint.report.causes import by_cause
 from momlint.source.collector import collector_paused
-from momlint.tools.view.arranging import arrange
+from momlint.tools.view.broker_sets import add_broker_sets
 from momlint.tools.view.cases import add_worst_cases
 from momlint.tools.view.clients import add_clients
-from momlint.tools.view.form import DrawOptions, Focus, Picture, SourceLocations
+from momlint.tools.view.finding_cases import case_of
+from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
+from momlint.tools.view.levels import arrange
 from momlint.tools.view.merging import merged
-from momlint.tools.view.overview import add_broker_sets
 from momlint.tools.view.parts import add_parts
 from momlint.tools.view.requirements import records_of
-from momlint.tools.view.showing import Index, focus_of, mark_faults
+from momlint.tools.view.showing import Index, mark_faults
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report
@@ -36,6 +39,8 @@ if TYPE_CHECKING:
 
 #: The maximum number of topologies on one page.
 MAX_TOPOLOGIES = 30
+#: This many errors and warnings of an overview get a layout of their own. The page's script arranges the others.
+_MAX_CASES = 12
 #: The time limit of each search, unless the options set one.
 _SECONDS = 60.0
 
@@ -123,7 +128,8 @@ def gather(
     # Find the networks, and the one that each finding belongs to.
     networks = [parts for opened_unit in without_included(opened) for parts in _networks(opened_unit, looking.part)]
     deployed = _deployment_owners(checked, networks)
-    owners = [deployed.get(_identity(finding), _owner(finding, networks)) for finding in report.findings]
+    of_files = _file_owners(checked, networks)
+    owners = [deployed.get(_identity(finding), _owner(finding, networks, of_files)) for finding in report.findings]
     findings = [owner if owner is not None and owner < MAX_TOPOLOGIES else None for owner in owners]
     repeats = [
         (own, repeat)
@@ -223,15 +229,33 @@ def _deployment_names(
     return [names[id(parts[0])] for parts in networks]
 
 
-def _owner(finding: Finding, networks: Sequence[Sequence[LoadedTopology]]) -> int | None:
-    """Return the index of a finding's diagram: the last one that starts before the finding in its file."""
+def _file_owners(
+    checked: Sequence[tuple[Opened, FileResult]], networks: Sequence[Sequence[LoadedTopology]]
+) -> dict[Hashable, int]:
+    """Map the `_identity` of each finding of a topology file to the first diagram of that file."""
+    numbers = {id(loaded): number for number, parts in enumerate(networks) for loaded in parts}
+    owners: dict[Hashable, int] = {}
+    for unit, result in checked:
+        drawn = [numbers[id(loaded)] for loaded in unit.topologies if id(loaded) in numbers]
+        if drawn and unit.deployment is None:
+            owners = dict.fromkeys(map(_identity, result.findings), drawn[0]) | owners
+    return owners
+
+
+def _owner(
+    finding: Finding, networks: Sequence[Sequence[LoadedTopology]], of_files: Mapping[Hashable, int]
+) -> int | None:
+    """Return the index of a finding's diagram: the last one that starts before the finding in its file.
+
+    A finding in another file, such as a row of a CSV file, takes its diagram from `of_files`.
+    """
     owner = None
     for number, parts in enumerate(networks):
         documents = (entry for loaded in parts for entry in loaded.documents)
         starts = [document.span.start for source, document in documents if source.file == finding.file]
         if starts and (owner is None or min(starts) <= finding.span.start):
             owner = number
-    return owner
+    return of_files.get(_identity(finding)) if owner is None else owner
 
 
 def _diagram(
@@ -275,8 +299,12 @@ def _diagram(
             add_parts(picture, opened, loaded, own_brokers, findings)
     is_written = len(parts) == 1 and (opened is None or opened.deployment is None or parts[0].design is not None)
     add_broker_sets(picture, parts[0] if is_written else None)
-    errors = [finding for finding in findings if finding.severity == "error"]
-    arrange(picture, focus_of(errors[0], Index(picture)) if errors and picture.broker_sets else Focus())
+    causes = sorted(by_cause(findings), key=lambda finding: finding.severity.rank)
+    picture.first_error = next((finding for finding in causes if finding.severity == "error"), None)
+    # The studio draws again after each edit, so it lays out only the first case.
+    drawn = [finding for finding in causes if finding.severity != "note"][: 1 if looking.most else _MAX_CASES]
+    index = Index(picture) if drawn else None
+    arrange(picture, [case_of(finding, index).focus for finding in drawn] if index else [])
     return picture
 
 
@@ -311,9 +339,12 @@ def _picture(
             for witness in witnesses
             if witness.destination is not None and (witness.source is not None or witness.walk)
         }
-        picture = routed.draw(
-            loaded, {*pairs, *wanted}, places, sight, findings=findings, records=records, seconds=seconds
-        )
+        try:
+            picture = routed.draw(
+                loaded, {*pairs, *wanted}, places, sight, findings=findings, records=records, seconds=seconds
+            )
+        except TooLarge as error:
+            picture = routed.without_paths(loaded, places, error.reason)
     elif "delivery" in names:
         from momlint.tools.view import sites
 

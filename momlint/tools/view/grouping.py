@@ -1,4 +1,4 @@
-"""Find groups of similar edge brokers, which the diagram draws as one box."""
+"""Find groups of similar edge brokers, which a diagram without an overview draws as one box."""
 
 from __future__ import annotations
 

@@ -7,11 +7,11 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from momlint.base.escaping import printable
+from momlint.tools.view.curves import Point
 from momlint.tools.view.form import TextLine
-from momlint.tools.view.layout import Point
 
 #: The size in pixels of a character in the 12-pixel monospace font. The page fits each line to the computed width.
-_CHARACTER, _LINE = 7.2, 16.0
+CHARACTER, _LINE = 7.2, 16.0
 _MAX_CHARACTERS, MAX_LINES = 44, 4
 
 
@@ -51,10 +51,10 @@ def shortened(text: str, most: int = _MAX_CHARACTERS) -> str:
 
 def fitting_characters(width: float) -> int:
     """Return the number of characters that fit into some pixels."""
-    return min(int(width / _CHARACTER), _MAX_CHARACTERS)
+    return min(int(width / CHARACTER), _MAX_CHARACTERS)
 
 
 def _width(text: str) -> float:
     wide = sum(unicodedata.east_asian_width(letter) in ("W", "F") for letter in text)
     combining = sum(map(bool, map(unicodedata.combining, text)))
-    return round((len(text) + wide - combining) * _CHARACTER, 1)
+    return round((len(text) + wide - combining) * CHARACTER, 1)

@@ -7,15 +7,13 @@ result. All lengths are in pixels.
 from __future__ import annotations
 
 import math
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import pairwise
-from typing import Any, NamedTuple, TypeAlias
+from itertools import pairwise, product, starmap
+from typing import Any, NamedTuple
 
-from momlint.base.search import reachable
-
-Point: TypeAlias = tuple[float, float]
+from momlint.tools.view.curves import Area, Point, crossings, total_length
 
 #: Above this many links or boxes, routing with `dot` is too slow for dense topologies.
 MAX_ROUTED = 400
@@ -24,12 +22,22 @@ _MAX_STRESS = 1_000
 _MARGIN, _GAP, INCH = 24.0, 30.0, 72.0
 #: The space between a frame and its boxes.
 FRAME_MARGIN = 14
+#: In a browser window of 1,400 by 900, a layout of this size has labels of 11 pixels and needs no scrolling. The text
+#: of a finding leaves it only `CASE_HEIGHT`.
+WIDTH, HEIGHT, CASE_HEIGHT = 1_000, 640, 560
+#: Other layouts are tried only for this many links, because each takes time.
+_MAX_COMPARED = 60
+#: A crossing makes a layout as much worse as links that are this many pixels longer.
+_CROSSING = 200
+#: The values of `_Style.room` to try, and the share of the width that such a layout may fill.
+_ROOMS, _ROOMY = ((2.4, 2), (2.4, 1.4), (2.4, 1), (1.6, 1)), 0.96
 
 
 class Edge(NamedTuple):
     """A link between two boxes, with the width and height of its label.
 
-    If it `is_directed`, the tail is at least `layers` layers before the head, or after it if it `is_reversed`.
+    If it `is_directed`, the tail is at least `layers` layers before the head, or after it if it `is_reversed`. The
+    edges with the same `fork` share their label, and the way from there to the box `hub`.
     """
 
     tail: int
@@ -38,6 +46,8 @@ class Edge(NamedTuple):
     is_directed: bool = False
     is_reversed: bool = False
     layers: int = 1
+    fork: int = -1
+    hub: int = -1
 
 
 class DiagramLayout(NamedTuple):
@@ -53,42 +63,102 @@ class DiagramLayout(NamedTuple):
     width: float
     height: float
     routed: bool = True
-    frames: Sequence[tuple[float, float, float, float]] = ()
+    frames: Sequence[Area] = ()
     lacks_labels: bool = False
+    has_crossed_caption: bool = False
 
-    @property
-    def is_readable(self) -> bool:
-        """Return whether the labels stay 11 pixels high in a browser window of 1,400 by 900."""
-        return self.routed and self.width <= 990 and self.height <= 680
+    def fits(self, height: float) -> bool:
+        """Return whether all labels are legible in a frame of `WIDTH` and some height."""
+        return self.routed and not self.has_crossed_caption and self.width <= WIDTH and self.height <= height
 
 
-@lru_cache(maxsize=32)
+class Frame(NamedTuple):
+    """Some boxes that stay together, and the space around them. With `is_broker`, they are a broker and its parts."""
+
+    boxes: tuple[int, ...]
+    margin: int = FRAME_MARGIN
+    is_broker: bool = False
+
+
+class _Style(NamedTuple):
+    """One way to arrange boxes in layers.
+
+    The layers start at the box `root`. If it `is_tiered`, linked boxes of the same depth may stand side by side. `room`
+    multiplies the space between two boxes of a layer, and that between two layers.
+    """
+
+    direction: str
+    root: int = 0
+    is_tiered: bool = False
+    room: Point = (1, 1)
+
+
+@lru_cache(maxsize=64)
 def lay_out(
     sizes: tuple[Point, ...],
     edges: tuple[Edge, ...],
-    frames: tuple[tuple[int, ...], ...] = (),
-    frame_margin: int = FRAME_MARGIN,
+    frames: tuple[Frame, ...] = (),
+    height: float = HEIGHT,
+    *,
+    may_spread: bool = False,
 ) -> DiagramLayout:
-    """Lay out boxes of the given sizes and their links. Raise `ImportError` without Graphviz.
+    """Lay out boxes of the given sizes and their links, within `height` if possible.
 
-    Each of the `frames` lists boxes that stay together.
+    With `may_spread`, use the spare room too. Raise `ImportError` without Graphviz.
     """
     if max(len(sizes), len(edges)) > MAX_ROUTED:
         return _on_grid(sizes, edges)
-    order = _breadth_first(len(sizes), edges)
-    across = _layered(sizes, edges, frames, order, "LR", frame_margin)
+
+    def shrinkage(layout: DiagramLayout) -> float:
+        return max(layout.width / WIDTH, layout.height / height)
+
+    def flaws(layout: DiagramLayout) -> tuple[float, float]:
+        if shrinkage(layout) > 1:
+            return shrinkage(layout), 0
+        return 1, crossings(layout.paths) * _CROSSING + total_length(layout.paths)
+
+    across = _layered(sizes, edges, frames, _Style("LR"))
     # A flow through topics and queues reads best from left to right, so it may shrink a little.
-    if _shrinkage(across) <= (1.3 if frames else 1) or len(edges) > MAX_ROUTED / 2:
+    if (any(frame.is_broker for frame in frames) and shrinkage(across) <= 1.3) or len(edges) > MAX_ROUTED / 2:
         return across
-    return min(across, _layered(sizes, edges, frames, order, "TB", frame_margin), key=_shrinkage)
+    is_flow = any(edge.is_directed for edge in edges)
+    if is_flow or len(edges) > _MAX_COMPARED:
+        if shrinkage(across) <= 1:
+            return across
+        return min(across, _layered(sizes, edges, frames, _Style("TB")), key=shrinkage)
+    if not may_spread and shrinkage(across) <= 1 and not crossings(across.paths):
+        return across
+    layouts = {style: _layered(sizes, edges, frames, style) for style in _other_styles(len(sizes), edges, frames)}
+    layouts = {_Style("LR"): across} | layouts
+    style = min(layouts, key=lambda candidate: flaws(layouts[candidate]))
+    best = layouts[style]
+    for room in _ROOMS:
+        if not may_spread or shrinkage(best) > 1:
+            break
+        spread = _layered(sizes, edges, frames, style._replace(room=room))
+        if spread.width <= max(_ROOMY * WIDTH, best.width) and spread.height <= height:
+            return spread
+    return best
+
+
+def _other_styles(count: int, edges: Sequence[Edge], frames: Sequence[Frame]) -> Iterator[_Style]:
+    """Yield the styles to compare with the plain one. They start at the first box, or at one far from it."""
+    from_first = _depths(count, edges, frames, root=0)
+    furthest = [box for box, depth in from_first.items() if depth == max(from_first.values())]
+    for root in dict.fromkeys((0, furthest[0], furthest[-1])):
+        depths = _depths(count, edges, frames, root)
+        has_level_edge = any(depths[edge.tail] == depths[edge.head] for edge in edges)
+        for style in starmap(_Style, product(("LR", "TB"), [root], {False, has_level_edge})):
+            if style != _Style("LR"):
+                yield style
 
 
 def on_circle(sizes: Sequence[Point], edges: Sequence[Edge]) -> DiagramLayout:
     """Place the boxes on a circle, for systems that cannot load Graphviz."""
-    step, order = max(math.hypot(*size) for size in sizes) + _GAP, _breadth_first(len(sizes), edges)
+    step, order = max(math.hypot(*size) for size in sizes) + _GAP, [*_depths(len(sizes), edges, (), root=0)]
     radius = step / 2 / math.sin(math.pi / max(2, len(sizes)))
     middle = round(radius + step / 2, 1)
-    angles = (math.tau * order[box] / len(sizes) for box in range(len(sizes)))
+    angles = (math.tau * order.index(box) / len(sizes) for box in range(len(sizes)))
     centres = [
         (round(middle - radius * math.cos(angle), 1), round(middle - radius * math.sin(angle), 1)) for angle in angles
     ]
@@ -96,24 +166,25 @@ def on_circle(sizes: Sequence[Point], edges: Sequence[Edge]) -> DiagramLayout:
     return DiagramLayout(centres, paths, [None] * len(edges), 2 * middle, 2 * middle, routed=False)
 
 
-def _shrinkage(layout: DiagramLayout) -> float:
-    """Return the factor by which a layout must shrink to fit a typical frame."""
-    return max(layout.width / 1000, layout.height / 720)
+def _depths(count: int, edges: Sequence[Edge], frames: Sequence[Frame], root: int) -> dict[int, int]:
+    """Return the depth of each box, in breadth-first order. The boxes of a site or a team have the same depth.
 
-
-def _breadth_first(count: int, edges: Sequence[Edge]) -> dict[int, int]:
-    """Number the boxes in breadth-first order, so that links span few layers whatever their direction."""
+    In that order, links span few layers whatever their direction.
+    """
     neighbours: list[list[int]] = [[] for _ in range(count)]
     for tail, head, *_ in edges:
         neighbours[tail].append(head)
         neighbours[head].append(tail)
-    order: dict[int, int] = {}
-    for root in range(count):
-        if root in order:
-            continue
-        for box in reachable([root], neighbours.__getitem__):
-            order[box] = len(order)
-    return order
+    together = {box: frame.boxes for frame in frames if not frame.is_broker for box in frame.boxes}
+    depths: dict[int, int] = {}
+    for start in (root, *range(count)):
+        queue = [(start, 0)]
+        for reached, depth in queue:
+            if reached not in depths:
+                for box in together.get(reached, (reached,)):
+                    depths[box] = depth
+                    queue += ((other, depth + 1) for other in neighbours[box])
+    return depths
 
 
 def run_graphviz(program: str, statements: Iterable[str]) -> Any:
@@ -125,18 +196,13 @@ def run_graphviz(program: str, statements: Iterable[str]) -> Any:
     return graph
 
 
-def _layered(
-    sizes: Sequence[Point],
-    edges: Sequence[Edge],
-    frames: Sequence[Sequence[int]],
-    order: dict[int, int],
-    direction: str,
-    frame_margin: int,
-) -> DiagramLayout:
+def _layered(sizes: Sequence[Point], edges: Sequence[Edge], frames: Sequence[Frame], style: _Style) -> DiagramLayout:
     """Arrange the boxes in layers with `dot`, which routes links around boxes.
 
     A label is a box in the middle of its link, because a label beside a link can appear to belong to the next link.
     """
+    depths = _depths(len(sizes), edges, frames, style.root)
+    order = {box: position for position, box in enumerate(depths)}
 
     def node(name: int, size: Point) -> str:
         return f"{name} [width={size[0] / INCH:.4f} height={size[1] / INCH:.4f}]"
@@ -144,25 +210,34 @@ def _layered(
     # `dot` shifts parallel links sideways without avoiding boxes, so each gets its own waypoint.
     parallel = Counter(frozenset((edge.tail, edge.head)) for edge in edges)
     spacing = 0.4 if any(edge.label for edge in edges) else 0.6
-    statements = [f"graph [rankdir={direction} nodesep=0.25 ranksep={spacing} nslimit=8]", "edge [dir=none]"]
+    gaps = f"nodesep={0.25 * style.room[0]:g} ranksep={spacing * style.room[1]:g}"
+    statements = [f"graph [rankdir={style.direction} {gaps} nslimit=8]", "edge [dir=none]"]
     statements += [node(box, sizes[box]) for box in order]
+    framed = [[*frame.boxes] for frame in frames]
+    forks: dict[int, list[Edge]] = defaultdict(list)
+    for number, edge in enumerate(edges):
+        forks[number if edge.fork < 0 else edge.fork].append(edge)
     routes = []
-    framed = [[*boxes] for boxes in frames]
-    for middle, edge in enumerate(edges, len(sizes)):
-        route = [edge.tail, edge.head] if edge.is_directed else sorted(edge[:2], key=order.__getitem__)
-        if edge.is_reversed:
-            route.reverse()
+    hops: dict[tuple[int, int], int] = {}
+    for number, edge in enumerate(edges):
+        first = number if edge.fork < 0 else edge.fork
+        route = _in_order(edge, forks[first], order)
+        ends = {end for branch in forks[first] for end in (branch.tail, branch.head)}
+        around = [boxes for boxes in framed if ends.issubset(boxes)]
         if edge.label or parallel[frozenset(route)] > 1:
-            route.insert(1, middle)
-            statements.append(node(middle, edge.label or (2, 2)))
-            for boxes in framed:
-                if edge.tail in boxes and edge.head in boxes:
-                    boxes.append(middle)
-        statements.append(" -> ".join(map(str, route)) + f" [minlen={edge.layers}]")
+            route.insert(1, len(sizes) + first)
+            statements.append(node(route[1], edge.label or (2, 2)))
+            for boxes in around:
+                boxes.append(route[1])
+        layers = edge.layers if len(route) == 2 else 1
+        if style.is_tiered and len({depths[end] for end in ends}) == 1:
+            layers = 0
+        hops.update(dict.fromkeys(pairwise(route), layers))
         routes.append(route)
+    statements += (f"{tail} -> {head} [minlen={layers}]" for (tail, head), layers in hops.items())
     statements += (
-        f"subgraph cluster{number} {{margin={frame_margin};{';'.join(map(str, boxes))}}}"
-        for number, boxes in enumerate(framed)
+        f"subgraph cluster{number} {{margin={frame.margin};{';'.join(map(str, boxes))}}}"
+        for number, (frame, boxes) in enumerate(zip(frames, framed, strict=True))
     )
     graph = run_graphviz("dot", statements)
 
@@ -173,26 +248,38 @@ def _layered(
         x, y = map(float, text.split(","))
         return round(x - left + _MARGIN, 1), round(top - y + _MARGIN, 1)
 
-    def frame(number: int) -> tuple[float, float, float, float]:
+    def area(number: int) -> Area:
         west, south, east, north = graph.get_subgraph(f"cluster{number}").graph_attr["bb"].split(",")
         (x, y), (other_x, other_y) = point(f"{west},{north}"), point(f"{east},{south}")
         return x, y, round(other_x - x, 1), round(other_y - y, 1)
 
     centres = [point(graph.get_node(box).attr["pos"]) for box in range(len(sizes))]
     paths, labels = [], []
-    for edge, route in zip(edges, routes, strict=True):
+    for number, (edge, route) in enumerate(zip(edges, routes, strict=True)):
         splines = [(graph.get_edge(*hop).attr["pos"] or "").split() for hop in pairwise(route)]
         if route[0] != edge.tail:
             splines = [spline[::-1] for spline in reversed(splines)]
         curves = [[f"{x:g} {y:g}" for x, y in map(point, spline)] for spline in splines]
         if all(curves):
-            paths.append("M" + "L".join(f"{start}C{' '.join(rest)}" for start, *rest in curves))
+            joint = "M" if edge.label else "L"  # A label interrupts its link.
+            paths.append("M" + joint.join(f"{start}C{' '.join(rest)}" for start, *rest in curves))
         else:
             # Graphviz warns and omits the position if it cannot route a link.
             paths.append(straight(centres, sizes, edge))
-        labels.append(point(graph.get_node(route[1]).attr["pos"]) if edge.label else None)
+        has_label = edge.label and edge.fork in (-1, number)
+        labels.append(point(graph.get_node(route[1]).attr["pos"]) if has_label else None)
     width, height = round(right - left + 2 * _MARGIN, 1), round(top - bottom + 2 * _MARGIN, 1)
-    return DiagramLayout(centres, paths, labels, width, height, frames=[*map(frame, range(len(frames)))])
+    return DiagramLayout(centres, paths, labels, width, height, frames=[*map(area, range(len(frames)))])
+
+
+def _in_order(edge: Edge, fork: Sequence[Edge], order: dict[int, int]) -> list[int]:
+    """Return the ends of an edge, first the one in the earlier layer. All edges of its `fork` point the same way."""
+    if edge.is_directed:
+        return [edge.head, edge.tail] if edge.is_reversed else [edge.tail, edge.head]
+    if edge.fork < 0:
+        return sorted((edge.tail, edge.head), key=order.__getitem__)
+    later = sum(max(order[branch.tail], order[branch.head]) > order[edge.hub] for branch in fork)
+    return sorted((edge.tail, edge.head), key=lambda end: end == edge.hub, reverse=2 * later > len(fork))
 
 
 def rough_positions(count: int, edges: Sequence[Edge]) -> list[tuple[float, ...]]:

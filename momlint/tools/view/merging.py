@@ -22,7 +22,7 @@ from momlint.tools.view.form import (
     StateKind,
 )
 from momlint.tools.view.requirements import describe_scenarios
-from momlint.tools.view.results import DrawnRequirement, RequirementSummary
+from momlint.tools.view.results import DrawnRequirement, LostMessage, RequirementSummary
 
 
 class _ScenarioKey(NamedTuple):
@@ -44,6 +44,7 @@ def merged(name: str, pictures: Sequence[Picture], groups: Collection[str]) -> P
         part.add_to(whole)
     whole.links.sort(key=lambda link: link.kind == "standby")
     whole.states = [_joined_scenario(parts, number, key) for number, key in enumerate(keys)]
+    whole.lacks_pairs = any(picture.lacks_pairs for picture in pictures)
     whole.flows = _joined_flows(parts)
     whole.notes = [*dict.fromkeys(note for picture in pictures for note in picture.notes)]
     has_failures = [any(state.kind != "supposed" for state in picture.states) for picture in pictures]
@@ -128,6 +129,16 @@ class _Part:
         for number, own in enumerate(self.scenarios):
             if own in picture.route_counts:
                 whole.route_counts.setdefault(number, Counter()).update(picture.route_counts[own])
+        whole.teams += ([*self.brokers(team)] for team in picture.teams)
+        for name, (unit_links, unit_brokers) in picture.failure_units.items():
+            links_before, brokers_before = whole.failure_units.get(name, ((), ()))
+            whole.failure_units[name] = (
+                links_before + self.links(unit_links),
+                brokers_before + self.brokers(unit_brokers),
+            )
+        for witness, (way, usual, standbys) in picture.lost_messages.items():
+            shifted = None if usual is None else self._first_way + usual
+            whole.lost_messages[witness] = LostMessage(self._first_way + way, shifted, self.links(standbys))
         for source, brokers in picture.broker_sources.items():
             whole.broker_sources.setdefault(source, set()).update(self.brokers(brokers))
         for source, links in picture.link_sources.items():

@@ -1,4 +1,4 @@
-"""Render diagrams and findings as an HTML page or as SVG.
+"""Render diagrams and findings as an HTML page.
 
 All data is embedded as JSON or escaped by the template. Styles and scripts are inline, and the content security policy
 blocks everything else.
@@ -10,8 +10,6 @@ import base64
 import hashlib
 import json
 from collections.abc import Sequence
-from dataclasses import fields, is_dataclass, replace
-from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from momlint.base import resources
@@ -23,14 +21,15 @@ from momlint.findings.masking.variables import excerpt
 from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.requirements import worst_first
 from momlint.report.wording import verdict_lines
-from momlint.tools.view.arranging import arrange_overview
-from momlint.tools.view.form import Focus, Sheet
-from momlint.tools.view.showing import Index, faults_in, focus_of, shown
+from momlint.tools.view.finding_cases import FindingCase, case_of
+from momlint.tools.view.image import svg  # noqa: F401  earlier releases have it here
+from momlint.tools.view.masking import masked
+from momlint.tools.view.showing import Index
 from momlint.version import __version__
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
-    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture
+    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture, Sheet
     from momlint.tools.view.gathering import PageContent
     from momlint.tools.view.results import WorstCase
 
@@ -45,6 +44,7 @@ _SCRIPTS = (
     "diagram",
     "topics",
     "panels",
+    "signs",
     "requirements",
     "cases",
     "matrix",
@@ -93,56 +93,6 @@ def _script(names: Sequence[str]) -> str:
     return f'"use strict";\n(() => {{\n{parts}}})();\n'
 
 
-def svg(picture: Picture, state: int = 0, way: DrawnPath | None = None) -> str:
-    """Render one scenario and one message path as SVG. The image follows the viewer's light or dark theme."""
-    failed = picture.states[state] if picture.states else None
-    sheet = picture if picture.first_expansion is None else picture.expansions[picture.first_expansion]
-    if picture.broker_sets and failed and (state or way):
-        sheet = Sheet()
-        stops = frozenset(way.stops if way else ())
-        arrange_overview(picture, sheet, Focus(stops, frozenset(failed.links), frozenset(failed.brokers)))
-    end = -1 if way and way.refused else None  # The message does not complete a refused last hop.
-    faulty_links, faulty_brokers = faults_in(picture, state)
-    return template("view.svg.j2").render(
-        picture=_printable(_masked(replace(picture, pairs=[], routes=[], ways=[], topics=[], flows=None))),
-        sheet=sheet,
-        failed_links=set(failed.links) if failed else set(),
-        idle_links=set(failed.idle) if failed else set(),
-        active_links=set(failed.active) if failed else set(),
-        failed_parts={
-            number
-            for number, part in enumerate(picture.parts)
-            if failed and part.shape == "member" and part.id in failed.members
-        },
-        failed_brokers=set(failed.brokers) if failed else set(),
-        risky_links={number for number, link in enumerate(picture.links) if link.fault == "risk"},
-        risky_brokers={number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"},
-        faulty_links=faulty_links,
-        faulty_brokers=faulty_brokers,
-        on_way=set(way.stops[:end]) if way else set(),
-        cables=set(way.cables[:end]) if way else set(),
-        says=printable(mask(way.says)) if way else "",
-        state=_printable(failed),
-    )
-
-
-def _printable(value: Any) -> Any:
-    """Escape the control characters and CI commands in every string of a picture."""
-    if isinstance(value, str):
-        return printable(value)
-    if isinstance(value, list):
-        return [_printable(item) for item in value]
-    if isinstance(value, tuple) and hasattr(value, "_make"):
-        return value._make(map(_printable, value))
-    if isinstance(value, tuple):
-        return tuple(map(_printable, value))
-    if is_dataclass(value) and not isinstance(value, type):
-        return replace(
-            value, **{field.name: _printable(getattr(value, field.name)) for field in fields(value) if field.init}
-        )
-    return value
-
-
 def in_script(value: object) -> str:
     """Serialise `value` as JSON that is safe inside an HTML script element."""
     text = json.dumps(value, separators=(",", ":"), ensure_ascii=True, allow_nan=False)
@@ -151,7 +101,7 @@ def in_script(value: object) -> str:
 
 def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
     """Build the data that the page's script displays."""
-    pictures = [_masked(picture) for picture in gathered.pictures]
+    pictures = [masked(picture) for picture in gathered.pictures]
     indices = [Index(picture) for picture in pictures]
     owners = dict(zip(gathered.report.findings, gathered.findings, strict=True))
     findings = []
@@ -185,27 +135,6 @@ def _deployments(report: Report) -> list[tuple[str, str]]:
     if len(deployments) < 2:
         return []
     return [(printable(mask(entry.name)), printable(mask(entry.result))) for entry in deployments]
-
-
-def _masked(picture: Picture) -> Picture:
-    """Return a copy of `picture` without secrets in its names and addresses."""
-    clean = cache(mask)
-    return replace(
-        picture,
-        brokers=[broker._replace(id=clean(broker.id), about=clean(broker.about)) for broker in picture.brokers],
-        links=[link._replace(id=clean(link.id), about=clean(link.about)) for link in picture.links],
-        topics=[topic._replace(name=clean(topic.name)) for topic in picture.topics],
-        pairs=[replace(pair, label=clean(pair.label)) if pair.label else pair for pair in picture.pairs],
-        routes=[replace(route, label=clean(route.label)) for route in picture.routes],
-        states=[_masked_state(state) for state in picture.states],
-        ways=[path._replace(says=clean(path.says)) for path in picture.ways],
-    )
-
-
-def _masked_state(state: DrawnScenario) -> DrawnScenario:
-    lost = state.lost and tuple((tail, head, mask(name)) for tail, head, name in state.lost)
-    members, failed = (tuple(map(mask, names)) for names in (state.members, state.failed))
-    return state._replace(name=mask(state.name), lost=lost, members=members, failed=failed)
 
 
 def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
@@ -252,7 +181,7 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
         **_sheet(picture),
         "expansions": [*map(_sheet, picture.expansions)],
         "brokerSets": [brokers._asdict() for brokers in picture.broker_sets],
-        "openedSets": picture.opened_sets,
+        "caseSheets": [*map(_sheet, picture.case_sheets.values())],
         "firstExpansion": picture.first_expansion,
         "parts": [part._asdict() | {"zone": part.zone and part.zone.caption} for part in picture.parts],
         "partLinks": [link._asdict() for link in picture.part_links],
@@ -260,6 +189,7 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
         "flows": picture.flows._asdict() if picture.flows else None,
         "hasLongerPaths": picture.has_longer_paths,
         "needed": picture.needed,
+        "lacksPairs": picture.lacks_pairs,
         "notes": picture.notes,
         "brokers": [broker._asdict() for broker in picture.brokers],
         "links": [link._asdict() for link in picture.links],
@@ -293,6 +223,7 @@ def _sheet(sheet: Sheet) -> dict[str, Any]:
         "sites": [site._asdict() for site in sheet.sites],
         "headings": sheet.headings,
         "legend": sheet.legend,
+        "openedSets": sheet.opened_sets,
     }
     if not sheet.client_boxes:
         return data
@@ -354,7 +285,7 @@ def _finding(
         "help": finding.help,
         "url": finding.url,
         "label": finding.label,
-        "topics": list(affected.topics[:_MAX_NAMES]) if affected is not None else [],
+        "topics": [*map(mask, affected.topics[:_MAX_NAMES])] if affected is not None else [],
         "topicCount": len(affected.topics) if affected is not None else 0,
         "pairs": affected.pairs if affected is not None else 0,
         "related": [
@@ -368,10 +299,24 @@ def _finding(
         "estate": owner,
     }
     if owner is not None and pictures[owner].brokers:
-        data["show"] = shown(finding, pictures[owner], indices[owner])._asdict()
-        if pictures[owner].broker_sets:
-            data["focus"] = sorted(focus_of(finding, indices[owner]).brokers)
+        data["show"] = _case(case_of(finding, indices[owner]), pictures[owner])
     return data
+
+
+def _case(case: FindingCase, picture: Picture) -> dict[str, Any]:
+    """Convert a case to JSON data. Its ``sheet`` is an index into ``caseSheets``, or None."""
+    foci = [*picture.case_sheets]
+    return case._asdict() | {
+        "ways": [*map(_way, case.ways)],
+        "usual": case.usual and _way(case.usual),
+        "focus": sorted(case.focus.brokers),
+        "legend": case.legend,
+        "sheet": foci.index(case.focus) if case.focus in foci else None,
+    }
+
+
+def _way(way: DrawnPath) -> dict[str, Any]:
+    return way._replace(says=mask(way.says))._asdict()
 
 
 def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[int, str]]:

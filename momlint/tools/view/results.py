@@ -43,6 +43,14 @@ class WorstCase(NamedTuple):
     brokers: tuple[int, ...] = ()
 
 
+class LostMessage(NamedTuple):
+    """The `way` of a finding's message, its `usual` one without the failure, and the `standbys` in use at its ends."""
+
+    way: int
+    usual: int | None
+    standbys: tuple[int, ...]
+
+
 class RequirementSummary(NamedTuple):
     """The result of a requirement in one scenario. `example` is its worst route, or -1."""
 

@@ -32,6 +32,7 @@ from momlint.report.changes import describe_overruns
 from momlint.tools.view.drawing import add_topics, drawn
 from momlint.tools.view.form import DrawnPath, DrawnScenario, DrawOptions, Pair, PairDelivery, Picture, SourceLocations
 from momlint.tools.view.routed_results import MAX_REQUIREMENTS, RoutedResults, summed_topics
+from momlint.tools.view.routed_samples import sampled_topics, with_sampled_ends
 from momlint.tools.view.routed_worst import add_longest_routes
 
 if TYPE_CHECKING:
@@ -77,6 +78,10 @@ def draw(
     assert topology is not None
     picture = drawn(loaded, "routed", places)
     add_topics(picture, loaded, topology.topics, places)
+    whole, topology = topology, with_sampled_ends(topology, witnessed)
+    if topology is not whole:
+        picture.lacks_pairs = True
+        picture.notes.append("The page traces the routes of a sample of the brokers. The verdict covers all.")
     needs = Needs.of(len(topology.brokers), topology.topics)
     supposed = None if sight.failure is None else FailedElements(*sight.failure)
     states, beyond, start = _states(loaded, picture, needs, places, supposed, sight.most)
@@ -113,18 +118,28 @@ def draw(
     else:
         overlay, colours = build(topology, needs, beyond, routed=())[0], order
     topics = summed_topics(topology, records)
-    tracer = _PathTracer(loaded, picture, overlay, needs, order=colours, places=places, most=sight.most)
+    tracer = _PathTracer(
+        replace(loaded, topology=topology), picture, overlay, needs, order=colours, places=places, most=sight.most
+    )
     results = tracer.run(witnessed, topics, sight.before)
     for number, state in enumerate(picture.states):
         if state.is_tolerated and topology.unprotected and colours[number] >= 0:
             picture.states[number] = state._replace(cut_off=_cut_off(picture, topology, overlay, colours[number]))
     if results is not None:
-        results.add_requirements(records)
+        results.add_requirements(records, sampled_topics(whole, topology))
     if len(records) > MAX_REQUIREMENTS:
         picture.notes.append(f"The table of topics has the worst {len(topics):,} of {len(records):,} requirements.")
     # The studio redraws after each edit, so it does not repeat the search of the check.
     if picture.tolerated == "some" and sight.most is None:
-        add_longest_routes(picture, topology, overlay, topics, seconds)
+        add_longest_routes(picture, whole, overlay, summed_topics(whole, records), seconds)
+    return picture
+
+
+def without_paths(loaded: LoadedTopology, places: SourceLocations, reason: str) -> Picture:
+    """Build a diagram with only the brokers and links, for a topology that is too large to trace."""
+    picture = drawn(loaded, "routed", places)
+    picture.states = [DrawnScenario("", "supposed", (), (), lacks_pairs=True, lacks_routes=True)]
+    picture.notes.append(f"The page has no scenarios or paths: {reason}.")
     return picture
 
 
@@ -344,6 +359,7 @@ class _PathTracer:
         ends = (self.overlay.pair_source[:most].tolist(), self.overlay.pair_dest[:most].tolist())
         pairs = list(zip(*ends, strict=True))
         if needed > most:
+            self.picture.lacks_pairs = True
             self.picture.notes.append(
                 f"This page shows paths for {most:,} of {needed:,} source-destination pairs. "
                 "Use `momlint trace` for the others."

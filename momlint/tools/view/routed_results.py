@@ -7,7 +7,7 @@ scenario in the routing model, and a *state* is its index in the diagram.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -20,9 +20,9 @@ from momlint.analysers.routed.overlay.arcs import unconnected
 from momlint.analysers.routed.overlay.latency import Delays
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.findings.verdict import RequirementState, State
-from momlint.tools.view.form import Picture, Status
+from momlint.tools.view.form import DrawnScenario, Picture, Status
 from momlint.tools.view.requirements import MAX_ROUTES, agreed_summaries, is_over_budget
-from momlint.tools.view.results import DrawnRequirement, Length
+from momlint.tools.view.results import DrawnRequirement, Length, RequirementSummary
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -58,6 +58,17 @@ def summed_topics(topology: Topology, records: Mapping[str, RequirementState]) -
     return sorted(topics, key=lambda topic: records[topic.name].state is State.HOLDS)[:MAX_REQUIREMENTS]
 
 
+def _of_sample(summary: RequirementSummary, scenario: DrawnScenario, *, is_first: bool) -> RequirementSummary:
+    """Limit a summary to what some routes show. Only the verdict can say that the others hold too."""
+    is_covered = is_first or scenario.kind != "supposed"
+    is_known = summary.result == "fails" or (summary.result == "holds" and is_covered)
+    return summary._replace(
+        result=summary.result if is_known else "open",
+        says=f"{summary.says.removesuffix('.')}, in a sample.",
+        lengths=tuple(length._replace(is_least=True) for length in summary.lengths),
+    )
+
+
 class RoutedResults:
     """The results of some `topics`, whose routes `outcomes` has in order. `colours` maps each traced state."""
 
@@ -91,8 +102,8 @@ class RoutedResults:
         yield from (tallies[0].example for tallies in self._tallies)
         yield from (tally.example for tallies in self._tallies for tally in tallies.values())
 
-    def add_requirements(self, records: Mapping[str, RequirementState]) -> None:
-        """Add the requirements to the diagram, which must have all its pairs."""
+    def add_requirements(self, records: Mapping[str, RequirementState], sampled: Collection[str]) -> None:
+        """Add the requirements to the diagram, which must have all its pairs. The `sampled` topics lack some routes."""
         picture, keys = self._picture, self._overlay.keys
         pairs = {keys.pair(pair.tail, pair.head): number for number, pair in enumerate(picture.pairs)}
         for number, (topic, tallies) in enumerate(zip(self._topics, self._tallies, strict=True)):
@@ -102,10 +113,14 @@ class RoutedResults:
             if any(evidence.code == "MOM409" for evidence in record.findings):
                 # The check does not accept every exemption of clients that no broker takes over.
                 tallies.update({state: tally.without("exempt") for state, tally in tallies.items()})
+            if topic.name in sampled and record.state is not State.HOLDS:
+                tallies.update({state: tally.without("ok") for state, tally in tallies.items()})
             summaries = agreed_summaries(picture, record, {state: tally.counts for state, tally in tallies.items()})
             for state, tally in tallies.items():
                 example = pairs.get(keys.pair(*tally.example), -1)
                 summaries[state] = summaries[state]._replace(example=example, lengths=tally.lengths)
+                if topic.name in sampled:
+                    summaries[state] = _of_sample(summaries[state], self._picture.states[state], is_first=state == 0)
             first_needs = self._needs.pair[self._starts[number] : self._starts[number + 1]][:MAX_ROUTES]
             routes = {pairs.get(route, -1) for route in first_needs.tolist()}
             routes = routes.union(summary.example for summary in summaries.values()) - {-1}

@@ -7,16 +7,24 @@ millions, so a page offers only the most useful ones. A *cut* is the list of fai
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import chain, combinations, islice
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.model.scenarios import Scenario, elements, scenario_of, tolerated
+from momlint.analysers.bridged.model.scenarios import (
+    FailureUnit,
+    Scenario,
+    colours_of,
+    elements,
+    scenario_of,
+    tolerated,
+)
 from momlint.tools.view.form import DrawnScenario, StateKind
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
-    from momlint.findings import Finding
+    from momlint.findings import Finding, Witness
     from momlint.tools.view.standbys import Standbys
 
 #: A page offers `_WORK` divided by the cost of one tolerated failure, but at least `_FEWEST` and at most `_MOST`.
@@ -64,17 +72,38 @@ def _groups(scenario: Scenario) -> tuple[str, ...]:
     return tuple(element.name for element in scenario.failed if element.kind == "group")
 
 
+class FailuresByName:
+    """Finds the scenario that a witness names."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+
+    def of(self, witness: Witness) -> Scenario | None:
+        """Return the colour or the cut of a witness, or else normal operation. Return None if a name is unknown."""
+        relay = self._relay
+        if witness.colour is not None:
+            return self._colours.get(witness.colour)
+        members = [member for name in witness.cut if name not in self._units for member in relay.membership.named(name)]
+        named = [self._units[name] for name in witness.cut if name in self._units]
+        if len(members) + len(named) != len(witness.cut):
+            return None
+        failed_members = scenario_of(relay, members=members).failed if members else ()
+        return Scenario(relay, (*named, *failed_members))
+
+    @cached_property
+    def _units(self) -> dict[str, FailureUnit]:
+        return {element.name: element for element in elements(self._relay) if element.size == 1}
+
+    @cached_property
+    def _colours(self) -> dict[str, Scenario]:
+        return {scenario.colour.name: scenario for scenario in colours_of(self._relay) if scenario.colour}
+
+
 def _named_by(relay: Relay, findings: Sequence[Finding]) -> Iterator[Scenario]:
     """Yield the tolerated failures after which findings arise."""
     witnesses = (finding.witness for finding in findings if finding.code != "MOM501")
-    cuts = dict.fromkeys(witness.cut for witness in witnesses if witness and witness.cut and witness.colour is None)
-    units = {element.name: element for element in elements(relay) if element.size == 1} if cuts else {}
-    for cut in cuts:
-        members = [member for name in cut if name not in units for member in relay.membership.named(name)]
-        named = [units[name] for name in cut if name in units]
-        if len(members) + len(named) == len(cut):
-            failed_members = scenario_of(relay, members=members).failed if members else ()
-            yield Scenario(relay, (*named, *failed_members))
+    by_cut = {witness.cut: witness for witness in witnesses if witness and witness.cut and witness.colour is None}
+    yield from filter(None, map(FailuresByName(relay).of, by_cut.values()))
 
 
 def _of_members(relay: Relay) -> Iterator[Scenario]:

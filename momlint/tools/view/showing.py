@@ -9,15 +9,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import arrow
 from momlint.findings.masking import mask
-from momlint.tools.view.form import Focus
 from momlint.tools.view.requirements import violated_pairs
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related
     from momlint.tools.view.form import Fault, Picture
-
-#: A finding without a path opens the boxes of at most this many brokers.
-_MAX_CULPRITS = 6
 
 
 class Highlight(NamedTuple):
@@ -40,8 +36,7 @@ def shown(finding: Finding, picture: Picture, index: Index) -> Highlight:
     witness = finding.witness
     if witness is None:
         return Highlight()
-    links = tuple(index.links[name] for name in witness.cut if name in index.links)
-    brokers = tuple(index.brokers[name] for name in witness.cut if name in index.brokers and name not in index.links)
+    links, brokers = index.failed(witness.cut)
     state: int | None = None
     if witness.colour is not None:
         state = index.colours.get(witness.colour)
@@ -70,27 +65,6 @@ def shown(finding: Finding, picture: Picture, index: Index) -> Highlight:
             candidates, key=lambda number: witness.topic not in picture.pairs[number].label.split(" as "), default=None
         )
     return Highlight(state, walks, cables, links, brokers, pair)
-
-
-def focus_of(finding: Finding, index: Index) -> Focus:
-    """Return what an overview must show of a finding: its paths and its failure, or else the elements at its line."""
-    picture = index.picture
-    highlight = shown(finding, picture, index)
-    brokers = {broker for walk in highlight.walks for broker in walk}
-    if highlight.pair is not None and highlight.state is not None and not brokers:
-        pair = picture.pairs[highlight.pair]
-        for way in pair.others.get(highlight.state, pair.usual).ways:
-            brokers.update(picture.ways[way].stops)
-    if finding.witness is not None:
-        ends = finding.witness.source, finding.witness.destination
-        brokers.update(index.brokers[name] for name in ends if name in index.brokers)
-    if not brokers:
-        links, culprits = _elements_of(finding, highlight, index)[0]
-        for link in links:
-            culprits.update((picture.links[link].tail, picture.links[link].head))
-        brokers = culprits if len(culprits) <= _MAX_CULPRITS else set()
-    failed = highlight if highlight.state is None else picture.states[highlight.state]
-    return Focus(frozenset(brokers), frozenset(failed.links), frozenset(failed.brokers))
 
 
 def _links_along(
@@ -150,7 +124,7 @@ def mark_faults(picture: Picture, findings: Sequence[Finding]) -> None:
         highlight = shown(finding, picture, index)
         if finding.code == "MOM501":  # Mark only the single point of failure, not the paths through it.
             highlight = highlight._replace(walks=(), cables=())
-        elements, filters = _elements_of(finding, highlight, index)
+        elements, filters = elements_of(finding, highlight, index)
         if finding.severity != "error" and finding.code != "MOM804":
             risks.add(elements)
             continue
@@ -183,7 +157,7 @@ def faults_in(picture: Picture, state: int) -> tuple[set[int], set[int]]:
     return links, {number for number, broker in enumerate(picture.brokers) if broker.fault == "fault"}
 
 
-def _elements_of(finding: Finding, highlight: Highlight, index: Index) -> tuple[_Elements, set[tuple[int, int]]]:
+def elements_of(finding: Finding, highlight: Highlight, index: Index) -> tuple[_Elements, set[tuple[int, int]]]:
     """Return the links and brokers that a finding is about, and the filters that it cites."""
     picture = index.picture
     links = {*highlight.links, *(link for path in highlight.cables for link in path)} - {-1}
@@ -265,6 +239,7 @@ class Index:
         self.picture = picture
         self.brokers = {mask(broker.id): number for number, broker in enumerate(picture.brokers)}
         self.links = {mask(drawn_link.id): number for number, drawn_link in enumerate(picture.links)}
+        self._units = {mask(name): unit for name, unit in picture.failure_units.items()}
         self.colours = {
             mask(state.name): number for number, state in enumerate(picture.states) if state.kind == "colour"
         }
@@ -281,6 +256,20 @@ class Index:
             self.between.setdefault((link.tail, link.head), []).append(number)
             if not link.one_way:
                 self.between.setdefault((link.head, link.tail), []).append(number)
+
+    def failed(self, names: Iterable[str]) -> tuple[tuple[int, ...], tuple[int, ...]]:
+        """Return the sorted links and brokers that some names of links, brokers, connections and groups stand for."""
+        links: set[int] = set()
+        brokers: set[int] = set()
+        for name in names:
+            if name in self.links:
+                links.add(self.links[name])
+            elif name in self.brokers:
+                brokers.add(self.brokers[name])
+            elif name in self._units:
+                links.update(self._units[name][0])
+                brokers.update(self._units[name][1])
+        return tuple(sorted(links)), tuple(sorted(brokers))
 
     def links_at(self, locations: Iterable[Finding | Related]) -> set[int]:
         """Return the links that are declared, or have a filter, at any of the locations."""

@@ -23,7 +23,7 @@ def test_a_loop_marks_the_parallel_bridge_that_carries_it(tmp_path: Path) -> Non
     (picture,) = gather(ring(tmp_path), OPTIONS).pictures
     assert [link.filters[0] for link in picture.links if link.fault == "fault"] == ["alarm/#"] * 3
     assert [broker.id for broker in picture.brokers if broker.fault] == ["a", "b", "c"]
-    assert svg(picture).count('class="link fault"') == 3
+    assert svg(picture).count('class="link walk fault"') == 3
 
 
 def red_filters(picture: Picture) -> list[str]:
@@ -69,7 +69,7 @@ def test_similar_edges_collapse_and_unusual_ones_stay_visible(tmp_path: Path) ->
     (picture,) = gather(mosquitto(tmp_path, hub="", **edges), OPTIONS).pictures
     labels = sorted([line.text for line in box.label] for box in picture.boxes)
     assert labels == [["edge3"], ["edge4"], ["edge…", "20 brokers"], ["hub"]]
-    assert {connector.label[0].text for connector in picture.connectors} == {"site/…/#", "sight/3/#", "site/4/#"}
+    assert {connector.label[-1].text for connector in picture.connectors} == {"site/…/#", "sight/3/#", "site/4/#"}
 
 
 def test_labels_keep_markup_as_text_and_mask_secrets(tmp_path: Path) -> None:

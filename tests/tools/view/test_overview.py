@@ -15,6 +15,7 @@ from momlint.tools.view.gathering import PageContent, gather
 from momlint.tools.view.page import page, svg
 from tests.support.paths import CHECKOUT
 from tests.tools.view.browsers import Browser, find, needed, open_browser, text
+from tests.tools.view.legibility import FLAWS
 from tests.tools.view.topologies import mesh
 
 pytestmark = pytest.mark.slow
@@ -43,14 +44,6 @@ topics:
   "data/1/#": {publishers: [line-east-1], subscribers: [plant-east]}
 """
 ROUTERS = (CHECKOUT / "examples" / "estates" / "routers.yaml").read_text()
-#: Return the font size on the screen, and the number of labels that overlap another or leave the frame.
-LABELS = """
-const labels = [...document.querySelectorAll("#drawing text, .zoom")].map((node) => node.getBoundingClientRect());
-const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
-const frame = momlint.$("drawing").getBoundingClientRect();
-const hidden = labels.filter((a) => !overlap(a, frame) || labels.some((b) => a !== b && overlap(a, b)));
-return [12 * document.querySelector("#drawing svg").getScreenCTM().a, hidden.length];
-"""
 
 
 @pytest.fixture(scope="module")
@@ -78,13 +71,12 @@ def labels(folder: Path, topology: str) -> set[str | None]:
 def show(browser: Browser, folder: Path, topology: str) -> None:
     (folder / "page.html").write_text(page(gathered(folder, topology), "test"), encoding="utf-8")
     browser.get((folder / "page.html").as_uri())
-    assert_readable(browser)
+    assert browser.execute_script(FLAWS) == []
 
 
 def assert_readable(browser: Browser) -> None:
-    font_size, hidden = browser.execute_script(LABELS)
-    assert font_size >= 11
-    assert hidden == 0
+    """Check a picture that the page's script has arranged. It may be taller, and a link may pass behind a box."""
+    assert [flaw for flaw in browser.execute_script(FLAWS) if not flaw.startswith(("a link", "the frame"))] == []
 
 
 def test_a_spreadsheet_is_one_box(tmp_path: Path) -> None:

@@ -62,8 +62,8 @@ def test_a_drawing_with_such_names_is_well_formed(tmp_path: Path) -> None:
     gathered = gather([str(_hostile(tmp_path))], Options(engine="graph"))
     root = ET.fromstring(svg(gathered.pictures[0]))
     tags = {element.tag.rpartition("}")[2] for element in root.iter()}
-    assert tags <= {"svg", "title", "style", "defs", "marker", "path", "g", "rect", "text"}
-    assert root.findtext(".//{http://www.w3.org/2000/svg}text", "").startswith("</script><img src=x")
+    assert tags <= {"svg", "title", "style", "defs", "marker", "path", "g", "rect", "text", "circle", "use"}
+    assert any(node.text.startswith("</script><img src=x") for node in root.iter("{http://www.w3.org/2000/svg}text"))
 
 
 def test_json_in_a_script_cannot_end_it() -> None:
@@ -120,7 +120,7 @@ def test_a_finding_shows_the_expected_path() -> None:
     finding = _finding(found.data, "MOM303")
     names = [broker["id"] for broker in found.data["estates"][0]["brokers"]]
     assert (finding["severity"], finding["line"]) == ("error", 36)
-    assert [[names[stop] for stop in walk] for walk in finding["show"]["walks"]] == [["1", "2", "4", "6"]]
+    assert [[names[stop] for stop in way["stops"]] for way in finding["show"]["ways"]] == [["1", "2", "4", "6"]]
     assert found.data["lines"][finding["file"]]["36"].strip().startswith("6: [5, 6]")
     cut = next(
         finding
@@ -162,7 +162,7 @@ def test_native_files_are_drawn_and_a_loop_is_shown() -> None:
     (topology,) = found.data["estates"]
     names = [broker["id"] for broker in topology["brokers"]]
     assert sorted(names) == ["north", "south"]
-    (walk,) = finding["show"]["walks"]
+    (walk,) = (way["stops"] for way in finding["show"]["ways"])
     assert walk[0] == walk[-1]
     assert {names[stop] for stop in walk} == {"north", "south"}
     assert {fare[4][0] for fare in topology["pairs"]} == {"endless"}

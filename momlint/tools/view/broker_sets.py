@@ -1,0 +1,151 @@
+"""Find the brokers that may share a stack in an overview.
+
+    "shop-{r}-{n}": {for_each: {r: [eu, us], n: 1..9}}
+
+is one *broker set*, which contains the sets ``shop-eu-{n}`` and ``shop-us-{n}``. Brokers without such an entry are
+*listed*. They form a set if they are alike: the members of a cluster, or brokers whose names start with the same word
+and whose links have the same ends and filters.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.base.name_patterns import VARIABLE
+from momlint.findings.masking import mask
+from momlint.model.topology.written_entries import broker_entries
+from momlint.tools.view.form import BrokerSet, Picture
+from momlint.tools.view.grouping import FEW_BROKERS, common_text, filter_shape, framed_sites
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+
+#: About this many boxes are readable on one screen.
+MAX_BOXES = 60
+#: An overview may show each part of a set that has at most this many.
+MAX_VALUES = 6
+#: A set with more parts is divided into ranges.
+_MAX_PARTS = 40
+_SMALLEST_FAMILY = 3
+_FIRST_WORD = re.compile(r"[^\W\d_]*")
+
+
+def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
+    """Give a diagram its broker sets. `loaded` is its topology, if a topology file declares the brokers."""
+    if picture.clients or picture.parts or picture.kind not in ("routed", "relayed"):
+        return
+    entries = broker_entries(loaded) if loaded else []
+    for entry in entries:
+        _add_set(picture, entry.label, entry.members, parent=-1)
+    in_entries = {member for brokers in picture.broker_sets for member in brokers.members}
+    families: dict[str, list[int]] = defaultdict(list)
+    for number, broker in enumerate(picture.brokers):
+        if number not in in_entries and broker.shape in ("broker", "member") and not broker.external:
+            families[_FIRST_WORD.findall(broker.id)[0]].append(number)
+    classes = _alike(picture, families.values())
+    has_many_classes = len(picture.brokers) > MAX_BOXES and sum(map(len, classes)) > FEW_BROKERS
+    for (word, family), of_family in zip(families.items(), classes, strict=True):
+        is_whole = has_many_classes and len(family) >= _SMALLEST_FAMILY
+        for members in _stacks(of_family, family if is_whole else None):
+            name = common_text([mask(picture.brokers[member].id) for member in members])
+            _add_brokers(picture, BrokerSet(name, word or "broker", members, -1, parts=len(members)))
+
+
+def _stacks(classes: Iterable[list[int]], family: list[int] | None) -> list[list[int]]:
+    """Return a whole `family`, or else its classes with several brokers."""
+    return [family] if family else [members for members in classes if members[1:]]
+
+
+def _add_set(picture: Picture, label: str, members: Mapping[int, Mapping[str, str]], parent: int) -> None:
+    """Add the set of some brokers of an entry, and a set for each value of the first variable in `label`."""
+    variable = VARIABLE.search(label)
+    if len(members) < 2 or variable is None:
+        return
+    by_label: dict[str, dict[int, Mapping[str, str]]] = defaultdict(dict)
+    for member, values in members.items():
+        # Without braces, a value cannot be taken for a variable.
+        value = values.get(variable[1], "").replace("{", "").replace("}", "")
+        by_label[label.replace(variable[0], value)][member] = values
+    parents = [parent]
+    if len(by_label) > 1:
+        noun = label[: variable.start()].rstrip("-_./ ") or label
+        brokers = BrokerSet(mask(label), mask(noun), [*members], parent, parts=len(by_label))
+        if len(by_label) == len(members):
+            _add_by_site(picture, brokers)
+            return
+        parents = _add_with_ranges(picture, brokers, by_label)
+    for (part_label, part), part_parent in zip(by_label.items(), parents, strict=True):
+        _add_set(picture, part_label, part, part_parent)
+
+
+def _add_by_site(picture: Picture, brokers: BrokerSet) -> None:
+    """Add a set of single brokers. If they are many, and in a few sites, add a set for each site too."""
+    by_site: dict[str, list[int]] = defaultdict(list)
+    for member in brokers.members:
+        by_site[picture.brokers[member].site].append(member)
+    if "" in by_site or not 1 < len(by_site) <= MAX_VALUES < len(brokers.members):
+        _add_brokers(picture, brokers)
+        return
+    parent = len(picture.broker_sets)
+    picture.broker_sets.append(brokers._replace(parts=len(by_site)))
+    for site, members in by_site.items():
+        if members[1:]:
+            _add_brokers(picture, BrokerSet(f"{brokers.name} in {site}", brokers.noun, members, parent, len(members)))
+
+
+def _add_brokers(picture: Picture, brokers: BrokerSet) -> None:
+    _add_with_ranges(picture, brokers, {picture.brokers[member].id: [member] for member in brokers.members})
+
+
+def _add_with_ranges(picture: Picture, brokers: BrokerSet, parts: Mapping[str, Collection[int]]) -> list[int]:
+    """Add a set, and sets for ranges of its named `parts` if they are many. Return the parent of each part."""
+    number, names = len(picture.broker_sets), [*parts]
+    picture.broker_sets.append(brokers)
+    if len(names) <= _MAX_PARTS:
+        return [number] * len(names)
+    parents = []
+    size = max(_MAX_PARTS, math.ceil(len(names) / _MAX_PARTS))
+    for start in range(0, len(names), size):
+        run = {name: parts[name] for name in names[start : start + size]}
+        members = [member for part in run.values() for member in part]
+        if len(run) == 1:
+            parents.append(number)
+            continue
+        name = f"{mask(names[start])} to {mask([*run][-1])}"
+        parents += _add_with_ranges(picture, BrokerSet(name, brokers.noun, members, number, parts=len(run)), run)
+    return parents
+
+
+def _alike(picture: Picture, families: Collection[Sequence[int]]) -> list[list[list[int]]]:
+    """Divide each family into the classes of brokers that are alike."""
+    # A link to any member of a cluster counts as one to its first.
+    leaders = {member: team[0] for team in picture.teams for member in team if _is_member(picture, member)}
+    family_of = {member: number for number, family in enumerate(families) for member in family}
+    traits: dict[int, set[Hashable]] = {member: set() for member in family_of}
+    for link in picture.links:
+        for end, other in ((link.tail, link.head), (link.head, link.tail)):
+            if end not in traits or end in leaders:
+                continue
+            if family_of[end] == family_of.get(other):
+                traits[end].update((end, other))  # Brokers that are all linked to each other get the same traits.
+                continue
+            filters = filter_shape("\n".join(link.filters), picture.brokers[end].id)
+            direction = link.one_way, link.one_way and end == link.tail
+            traits[end].add((leaders.get(other, other), direction, link.kind, filters))
+    sites = framed_sites(picture)
+    classes = []
+    for family in families:
+        by_traits: dict[Hashable, list[int]] = defaultdict(list)
+        for member in family:
+            site = picture.brokers[member].site
+            by_traits[leaders.get(member), site if site in sites else "", frozenset(traits[member])].append(member)
+        classes.append([*by_traits.values()])
+    return classes
+
+
+def _is_member(picture: Picture, broker: int) -> bool:
+    return picture.brokers[broker].shape == "member"

@@ -1,0 +1,125 @@
+"""Render a diagram as SVG. The image follows the viewer's light or dark theme."""
+
+from __future__ import annotations
+
+import textwrap
+from dataclasses import fields, is_dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from momlint.base.escaping import printable
+from momlint.base.phrasing import listed
+from momlint.base.rendering import template
+from momlint.findings.masking import mask
+from momlint.tools.view.finding_cases import FindingCase, case_of, failure_of
+from momlint.tools.view.form import Focus, Picture, Sheet
+from momlint.tools.view.labels import CHARACTER
+from momlint.tools.view.levels import case_sheet
+from momlint.tools.view.masking import masked
+from momlint.tools.view.showing import Index, faults_in
+
+if TYPE_CHECKING:
+    from momlint.findings import Finding
+    from momlint.tools.view.form import DrawnPath, DrawnScenario
+
+#: An image with a caption is at least this many pixels wide.
+_CAPTION_WIDTH = 720
+_MARGIN = 24
+#: A caption quotes this many characters of a message.
+_MAX_MESSAGE = 400
+
+
+def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None) -> str:
+    """Render one scenario and one message path. Without either, render the first error, with a caption."""
+    finding = picture.first_error if state is None and way is None else None
+    case = _chosen_case(picture, state or 0, way) if finding is None else case_of(finding, Index(picture))
+    failure = failure_of(picture, case)
+    sheet = _sheet_for(picture, case, failure)
+    # The message does not complete a refused last hop.
+    stops = {stop for path in case.ways for stop in path.stops[: -1 if path.refused else None]}
+    cables = {link for path in case.ways for link in path.cables[: -1 if path.refused else None]}
+    faulty_links, faulty_brokers = faults_in(picture, case.state or 0)
+    if finding is not None and case.ways:
+        faulty_links = {link for path in case.ways for link in path.cables}.difference(failure.links)
+        faulty_brokers = stops if case.goal is None else {*stops, case.goal}
+    width = max(sheet.width, _CAPTION_WIDTH if finding else 0)
+    # The template needs only the names and the attributes of the elements.
+    elements = Picture(picture.name, picture.file, picture.kind, picture.brokers, picture.links, noun=picture.noun)
+    elements = replace(elements, parts=picture.parts, part_links=picture.part_links, clients=picture.clients)
+    return template("view.svg.j2").render(
+        picture=_printable(masked(elements)),
+        sheet=sheet,
+        width=width,
+        caption=_caption(finding, case, failure, picture, width) if finding else [],
+        case=case,
+        signs=case.legend if finding else [],
+        failed_links=set(failure.links),
+        idle_links={*failure.idle, *case.idle},
+        active_links=set(failure.active),
+        used_links=set(case.used),
+        usual_links=set(case.usual.cables if case.usual else ()),
+        refused_links={path.cables[-1] for path in case.ways if path.refused and finding},
+        failed_parts={
+            number for number, part in enumerate(picture.parts) if part.shape == "member" and part.id in failure.members
+        },
+        failed_brokers=set(failure.brokers),
+        risky_links={number for number, link in enumerate(picture.links) if link.fault == "risk"},
+        risky_brokers={number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"},
+        faulty_links=faulty_links,
+        faulty_brokers=faulty_brokers,
+        on_way=stops,
+        cables=cables,
+        says=printable(mask(way.says)) if way else "",
+        state=_printable(failure._replace(name=mask(failure.name))),
+    )
+
+
+def _chosen_case(picture: Picture, state: int, way: DrawnPath | None) -> FindingCase:
+    if not picture.states:
+        return FindingCase()
+    failure = picture.states[state]
+    focus = Focus(frozenset(way.stops if way else ()), frozenset(failure.links), frozenset(failure.brokers))
+    return FindingCase(state, ways=(way,) if way else (), focus=focus)
+
+
+def _sheet_for(picture: Picture, case: FindingCase, failure: DrawnScenario) -> Sheet:
+    """Return a layout that shows the brokers of a case, and its failed members of clusters."""
+    if picture.broker_sets:
+        return case_sheet(picture, case.focus) if any(case.focus) else picture
+    opening = picture if picture.first_expansion is None else picture.expansions[picture.first_expansion]
+    runners = {part.broker for part in picture.parts if part.shape == "member" and part.id in failure.members}
+    return next((sheet for sheet in (opening, *picture.expansions) if runners.intersection(sheet.expanded)), opening)
+
+
+def _caption(
+    finding: Finding, case: FindingCase, failure: DrawnScenario, picture: Picture, width: float
+) -> list[tuple[str, bool]]:
+    """Return the lines of the caption, each with whether it belongs to the finding's own message."""
+    characters = int((width - 2 * _MARGIN) / CHARACTER)
+    message = textwrap.shorten(finding.message.replace("`", ""), _MAX_MESSAGE, placeholder=" …")
+    headline = f"{finding.code} at {finding.file}:{finding.span.start.line}: {message}"
+    failed = [*failure.failed] or [picture.links[link].id for link in failure.links]
+    if not failure.failed:
+        failed += (picture.brokers[broker].id for broker in failure.brokers)
+    details = f"Failed: {listed(failed, 6, plain=True)}. {case.says}" if failed else case.says
+    lines = []
+    for text in (headline, details):
+        wrapped = textwrap.wrap(printable(mask(text)), characters, break_on_hyphens=False)
+        lines += [(line, text is headline) for line in wrapped]
+    return lines
+
+
+def _printable(value: Any) -> Any:
+    """Escape the control characters and CI commands in every string of a picture."""
+    if isinstance(value, str):
+        return printable(value)
+    if isinstance(value, list):
+        return [_printable(item) for item in value]
+    if isinstance(value, tuple) and hasattr(value, "_make"):
+        return value._make(map(_printable, value))
+    if isinstance(value, tuple):
+        return tuple(map(_printable, value))
+    if is_dataclass(value) and not isinstance(value, type):
+        return replace(
+            value, **{field.name: _printable(getattr(value, field.name)) for field in fields(value) if field.init}
+        )
+    return value
