@@ -59,7 +59,7 @@
     $("file").textContent = state.file.split("/").at(-1) + (state.changed.length ? " (changed)" : "");
     $("save").disabled = !state.changed.length;
     $("undo").disabled = !state.undo;
-    const options = () => estate.brokers.map((one) => h("option", { value: one.id }, one.id));
+    const options = () => known().brokers.map(({ name }) => h("option", { value: name }, name));
     for (const select of document.querySelectorAll("#forms select:not([name=section])")) {
       const chosen = new Set([...select.selectedOptions].map((one) => one.value));
       select.replaceChildren(...options());
@@ -101,9 +101,9 @@
   // In a bridged topology, all links of a connection fail together.
   function together(id) {
     const { estate } = now();
-    const forms = known().links;
-    const { connection } = forms[estate.links.findIndex((one) => one.id === id)];
-    return connection ? estate.links.filter((link, index) => link.kind !== "standby" && forms[index].connection === connection).map((one) => one.id) : [id];
+    const connections = state.connections[now().data.estates.indexOf(estate)];
+    const connection = connections[estate.links.findIndex((one) => one.id === id)];
+    return connection ? estate.links.filter((_, index) => connections[index] === connection).map((one) => one.id) : [id];
   }
 
   async function toggle(kind, id) {
@@ -144,18 +144,33 @@
   const nothing = { relayed: false, brokers: [], links: [], topics: [], interests: [] };
   const known = () => state.forms[Math.max(0, now().data.estates.indexOf(now().estate))] || nothing;
 
+  const sharedNote = (kind, { shared }) => h("span", { class: "small" }, `The entry at ${shared} declares this ${kind} with others. Change it under YAML source.`);
+
   window.momlint.elementNodes = (kind, index) => {
     const { estate } = now();
     if (estate.kind === "sites" || !isEditable()) return [];
-    const { id } = (kind === "link" ? estate.links : estate.brokers)[index];
-    const begin = () => (kind === "link" ? startEditing("add-link", id, known().links[index]) : startEditing("add-broker", id, { name: id, ...known().brokers[index] }));
-    return [change(kind, id, begin), remove(kind, id)];
+    const values = kind === "link" ? known().links[index] : known().brokers.find(({ name }) => name === estate.brokers[index].id);
+    if (!values) return [h("p", { class: "small" }, `The design has no entry for this ${kind} alone.`)];
+    const id = kind === "link" ? values.id : values.name;
+    const changing = change(kind, id, () => startEditing(`add-${kind}`, id, values));
+    if (!values.shared) return [changing, remove(kind, id)];
+    return [values.overridable ? changing : h("p", {}, sharedNote(kind, values))];
   };
+  const topicActions = (topic) => (topic.shared ? [sharedNote("topic", topic)]
+    : [change("topic", topic.name, () => startEditing("add-topic", topic.name, topic)), " ", remove("topic", topic.name)]);
   window.momlint.topicNodes = (index) => {
-    if (now().estate.kind !== "routed") return [];
-    const { name } = now().estate.topics[index];
-    return [" ", change("topic", name, () => startEditing("add-topic", name, known().topics[index])), " ", remove("topic", name)];
+    const topic = now().estate.kind === "routed" && known().topics.find(({ name }) => name === now().estate.topics[index].name);
+    return topic ? [" ", ...topicActions(topic)] : [];
   };
+
+  // For one link of a shared entry, offer only the fields that an override can state.
+  const OVERRIDABLE = ["cost", "cost_back", "latency_ms", "latency_ms_back", "availability", "max_hops"];
+  function limitToOverride(form, { shared, ...values }) {
+    $("override").hidden = !shared;
+    $("override").textContent = shared ? `This writes an override for one link of the entry at ${shared}.` : "";
+    for (const field of form.querySelectorAll("input, select, #filters button, #add-filter")) field.disabled = Boolean(shared) && !OVERRIDABLE.includes(field.name);
+    for (const name of ["availability", "max_hops"]) form.elements[name].required = Boolean(shared && values[name]);
+  }
 
   // Fill a form with the values of the element `old`, and switch it from adding to editing.
   function startEditing(id, old, values, number = null) {
@@ -168,18 +183,24 @@
       else if (field.multiple) for (const one of field.options) one.selected = value.includes(one.value);
       else field.value = Array.isArray(value) ? value.join(", ") : value;
     }
-    if (id === "add-link") showFilters(values.filters === undefined ? null : values.filters);
+    if (id === "add-link") {
+      showFilters(values.filters === undefined ? null : values.filters);
+      limitToOverride(form, values);
+    }
     form.dataset.old = old;
     form.dataset.number = number;
     showForm(form);
     $("adding").open = true;
-    form.querySelector("input, select").focus();
+    form.querySelector("input:enabled, select:enabled").focus();
   }
 
   function leave(form) {
     delete form.dataset.old;
     form.reset();
-    if (form.id === "add-link") showFilters(null);
+    if (form.id === "add-link") {
+      showFilters(null);
+      limitToOverride(form, {});
+    }
     showForm(form);
   }
 
@@ -192,10 +213,9 @@
   }
 
   function isThere(form) {
-    const { estate } = now();
     const { old, number } = form.dataset;
-    if (form.id === "add-broker") return estate.brokers.some((one) => one.id === old);
-    if (form.id === "add-link") return estate.links.some((one) => one.id === old);
+    if (form.id === "add-broker") return known().brokers.some(({ name }) => name === old);
+    if (form.id === "add-link") return known().links.some((link) => link?.id === old);
     if (form.id === "add-topic") return known().topics.some((one) => one.name === old);
     return known().interests.some((one) => one.number === Number(number) && interestName(one) === old);
   }
@@ -230,9 +250,10 @@
     if (!forms.relayed) return;
     $("declared").replaceChildren(
       ...forms.topics.map((one) => h("li", {}, `Topic ${one.name}: published at ${one.publishers.join(", ") || "no broker"}, subscribed at ${one.subscribers.join(", ") || "no broker"} `,
-        change("topic", one.name, () => startEditing("add-topic", one.name, one)), " ", remove("topic", one.name))),
+        topicActions(one))),
       ...forms.interests.map((one) => {
         const name = interestName(one);
+        if (one.shared) return h("li", {}, `${name} `, sharedNote("filter", one));
         return h("li", {}, `${name} `,
           h("button", { type: "button", "aria-label": `Change: ${name}`, onclick: () => startEditing("add-interest", name, one, one.number) }, "Change"), " ",
           h("button", { type: "button", class: "danger", "aria-label": `Remove: ${name}`, onclick: () => ask("/change", { ...one, do: "remove-interest" }) }, "Remove"));

@@ -71,7 +71,7 @@ def studio(
     Serves the editor on the loopback interface and prints its address with an access token. Files change only when you
     save. Press Ctrl-C to stop.
 
-    Broker configuration, and a topology file that has `deployment`, are read-only.
+    Broker configuration is read-only. A topology file with `deployment` has forms only if it has `design: true`.
 
     It needs the packages starlette and uvicorn.
 

@@ -19,6 +19,7 @@ from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.tools.studio.attributes import digits, filter_attributes, flow, list_of, names_of, quoted
+from momlint.tools.studio.overrides import OVERRIDABLE, overridable_links, write_override
 from momlint.tools.studio.removing import FailureNames, Removal, has_id
 from momlint.tools.studio.short_forms import ShortFormEdits
 from momlint.tools.studio.text_edits import TextEdits
@@ -142,6 +143,20 @@ class Editing:
             self._text.update(link.place, values)
         if new_name != name:
             self._rename_references(number, new_name)
+
+    def is_override(
+        self, name: str, new: str, tail: str, head: str, attributes: Mapping[str, str | None], *, one_way: bool
+    ) -> bool:
+        """Return whether a change, as in `change_link`, concerns a link of a shared entry and fits an override."""
+        link, names = self.topology.links[self._number(name, "link")], self._names["broker"]
+        has_same_ends = (names[link.tail], names[link.head], link.one_way) == (tail, head, one_way)
+        is_plain = has_same_ends and new in ("", name) and attributes.keys() <= OVERRIDABLE.keys()
+        return is_plain and name in overridable_links(self.loaded)
+
+    def override_link(self, name: str, attributes: Mapping[str, str | None]) -> None:
+        """Set some attributes for one link of a shared entry, and leave its other links as they are."""
+        link, names = self.topology.links[self._number(name, "link")], self._names["broker"]
+        write_override(self._text, link, _ends(names[link.tail], names[link.head], one_way=link.one_way), attributes)
 
     def change_filters(self, name: str, filters: Sequence[Mapping[str, str | None]] | None) -> None:
         """Set the ordered topic filters of a link. None lets the link forward every topic.

@@ -24,14 +24,12 @@ from momlint.tools.studio.attributes import (
     topic_attributes,
 )
 from momlint.tools.studio.editing import Editing
-from momlint.tools.studio.removing import has_id
 
 if TYPE_CHECKING:
-    from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Link, Topology
+    from momlint.model.topology.resolved import Topology
 
 _MAX_LETTERS = 200
-_INTERESTS = ("subscriptions", "publications")
+INTERESTS = ("subscriptions", "publications")
 
 
 class RequestRefused(MomlintError):
@@ -120,6 +118,9 @@ def _change_link(request: Mapping[str, Any]) -> EditRequest:
     def do(editing: Editing) -> None:
         brokers = [broker.id for broker in editing.topology.brokers]
         new = _new(attributes, (link_attributes(link, brokers) for link in editing.topology.links if link.id == old))
+        if editing.is_override(old, name, tail, head, new, one_way=one_way):
+            editing.override_link(old, new)
+            return
         if new.pop("topics", "") != "":  # The filters have changed. They are edited one by one.
             editing.change_filters(old, _filters(request))
         editing.change_link(old, name, tail, head, new, one_way=one_way)
@@ -206,7 +207,7 @@ def _topic_from_request(request: Mapping[str, Any]) -> Attributes:
 
 def _interest(request: Mapping[str, Any]) -> tuple[str, str, str]:
     section = request.get("section")
-    if section not in _INTERESTS:
+    if section not in INTERESTS:
         raise RequestRefused(400, "`section` must be `subscriptions` or `publications`")
     return section, word(request, "at"), word(request, "filter")
 
@@ -264,84 +265,6 @@ PARSERS: dict[str, Callable[[Mapping[str, Any]], EditRequest]] = {
 }
 
 
-# Form values
-
-
-def forms(loaded: LoadedTopology) -> dict[str, Any]:
-    """Return the form values for the brokers, links, topics, subscriptions and publications of a topology."""
-    topology = loaded.topology
-    assert topology is not None
-    return {
-        "relayed": topology.protocol == "relay",
-        "brokers": [
-            {
-                "site": broker.site or "",
-                "address": broker.address or "",
-                "tags": list(broker.tags),
-                "processing_ms": _shown(broker.processing_ms, 0.0),
-                "transit": broker.transit,
-            }
-            for broker in topology.brokers
-        ],
-        "links": [_link_form(loaded, link) for link in topology.links],
-        "topics": [
-            {
-                "name": topic.name,
-                "publishers": [topology.brokers[broker].id for broker in topic.publishers],
-                "subscribers": [topology.brokers[broker].id for broker in topic.subscribers],
-                "max_latency_ms": _shown(topic.max_latency_ms, None),
-                "max_hops": _shown(topic.max_hops, None),
-            }
-            for topic in topology.topics
-        ],
-        "interests": [
-            {
-                "section": section,
-                "number": number,
-                "at": topology.brokers[interest.broker].id,
-                "filter": interest.filter,
-            }
-            for section, interests in zip(_INTERESTS, (topology.subscriptions, topology.publications), strict=True)
-            for number, interest in enumerate(interests or ())
-        ],
-    }
-
-
-def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
-    topology = loaded.topology
-    assert topology is not None
-    form: dict[str, Any] = {
-        "name": link.id if has_id(loaded, link) else "",
-        "from": topology.brokers[link.tail].id,
-        "to": topology.brokers[link.head].id,
-        "one_way": link.one_way,
-        "cost": _shown(link.cost, 1.0),
-        "cost_back": _shown(link.cost_back, link.cost),
-        "latency_ms": _shown(link.latency_ms, 0.0),
-        "latency_ms_back": _shown(link.latency_ms_back, link.latency_ms),
-        "availability": _shown(link.availability, None),
-    }
-    if topology.protocol == "relay":
-        form |= {
-            "connection": link.connection or "",
-            "max_hops": _shown(link.max_hops, None),
-            "filters": None
-            if link.filters is None
-            else [
-                {
-                    "filter": entry.filter,
-                    "strip": entry.strip,
-                    "add": entry.add,
-                    "deny": entry.deny,
-                    "to": entry.to or "",
-                    "to_syntax": entry.to_syntax or "",
-                }
-                for entry in link.filters
-            ],
-        }
-    return form
-
-
 # Values
 
 
@@ -349,10 +272,6 @@ def _new(attributes: Attributes, known: Iterator[Attributes]) -> Attributes:
     """Return the attributes that differ from those of the first `known` element, if there is one."""
     before = next(known, {})
     return {key: value for key, value in attributes.items() if value != before.get(key)}
-
-
-def _shown(value: float | None, usual: float | None) -> str:
-    return figure(value, usual) or ""
 
 
 def word(request: Mapping[str, Any], key: str) -> str:

@@ -17,12 +17,13 @@ from momlint.readers.inputs.units import units_of
 from momlint.source.patching import Unpatchable
 from momlint.tools.fixing.refactor.names import uses
 from momlint.tools.fixing.refactor.renaming import RenameRefused, applied, rename
+from momlint.tools.studio.designs import open_design
 from momlint.tools.studio.editing import Editing
+from momlint.tools.studio.forms import forms
 from momlint.tools.studio.requests import (
     EditRequest,
     Renamed,
     RequestRefused,
-    forms,
     lost_specifications,
     names,
     parse_edit,
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
     from momlint.base.access import Access
     from momlint.lint import Options
     from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Link
     from momlint.readers.inputs.opened import Opened
 
 #: The maximum number of undo steps.
@@ -66,6 +68,10 @@ class StudioSession:
         self._supposed: SimulatedFailure | None = None
         units = units_of(self._inputs, options.workspace(self.contents))
         self._topologies = [unit for unit in units if isinstance(unit, str)]
+        described = (unit.described_by for unit in units if not isinstance(unit, str))
+        #: The topology files that have a ``deployment``.
+        self._descriptions = [*dict.fromkeys(document.file for document in described if document is not None)]
+        self._topologies += self._descriptions
         if start is None:
             for topology in self._topologies:
                 self._hold(topology)
@@ -84,6 +90,7 @@ class StudioSession:
         page_data = data_of(
             self.gathered, names[0] if len(names) == 1 else os.path.basename(os.path.abspath(self.file))
         )
+        editable = [*map(self._editable, range(len(names)))]
         page_data["studio"] = {
             "file": self.file,
             "texts": {file: _text(self.read(file)) for file in self.files()},
@@ -91,10 +98,30 @@ class StudioSession:
             "undo": bool(self._undo),
             "revision": self.revision,
             "says": says,
-            "editable": [loaded.source.file in self._topologies for loaded in self.gathered.topologies],
-            "forms": [forms(loaded) for loaded in self.gathered.topologies],
+            "editable": [loaded is not None for loaded in editable],
+            "forms": [
+                loaded and forms(loaded, picture, is_design=loaded.source.file in self._descriptions)
+                for loaded, picture in zip(editable, self.gathered.pictures, strict=True)
+            ],
+            "connections": [[link.connection for link in self._links(number)] for number in range(len(names))],
         }
         return page_data
+
+    def _editable(self, number: int) -> LoadedTopology | None:
+        """Return what the forms of a diagram edit: its topology file, or the whole design of its deployment."""
+        loaded = self.gathered.topologies[number]
+        opened = self.gathered.places.unit_of(loaded)
+        document = opened.deployment.described_by if opened and opened.deployment else None
+        if opened is None or document is None:
+            return loaded if loaded.source.file in self._topologies else None
+        if document.file not in self._descriptions or not any(model.design for model in opened.describing_files):
+            return None
+        design = self._opened(document.file, {}).topologies[document.number]
+        return design if design.topology is not None else None
+
+    def _links(self, number: int) -> list[Link]:
+        """Return the declared links of a diagram, in its order."""
+        return [link for part in self.gathered.networks[number] if part.topology for link in part.topology.links]
 
     def files(self) -> list[str]:
         """Return the editable files of the topology, main file first."""
@@ -103,8 +130,10 @@ class StudioSession:
     def _files(self, gathered: PageContent) -> list[str]:
         files = dict.fromkeys(self._topologies)
         for loaded in gathered.topologies:
-            if loaded.source.file in self._topologies:
-                files.update((source.file, None) for source in loaded.sources)
+            opened = gathered.places.unit_of(loaded)
+            written = (opened and opened.description) or loaded
+            if written.source.file in self._topologies:
+                files.update((source.file, None) for source in written.sources)
         access = self.access
         return [file for file in files if file.endswith((".yaml", ".yml")) and access.has(file)]
 
@@ -124,23 +153,23 @@ class StudioSession:
         number = whole(asked.get("estate", 0))
         if not 0 <= number < len(self.gathered.topologies):
             raise RequestRefused(422, "the topology cannot be read; fix the YAML source first")
-        if self.gathered.topologies[number].source.file not in self._topologies:
+        loaded = self._editable(number)
+        if loaded is None:
             raise RequestRefused(422, "the studio cannot edit broker configuration; edit the files and restart it")
         wanted = parse_edit(asked)
         try:
-            edited, words = self._made(number, wanted)
+            edited, words = self._made(loaded, wanted)
         except (Unpatchable, RenameRefused) as error:
             raise RequestRefused(422, f"cannot apply this edit: {error}") from error
         self._commit_edit(edited)
         return f"{wanted.says}, along with {joined(words)}." if words else f"{wanted.says}."
 
-    def _made(self, number: int, wanted: EditRequest) -> tuple[dict[str, bytes], list[str]]:
+    def _made(self, loaded: LoadedTopology, wanted: EditRequest) -> tuple[dict[str, bytes], list[str]]:
         """Return the edited files and descriptions of the dependent changes.
 
         Parse the files again after each step. Raise `Unpatchable` or `RenameRefused` if a step fails.
         """
         edited: dict[str, bytes] = {}
-        loaded = self.gathered.topologies[number]
 
         def edit(do: Callable[[Editing], Sequence[str] | None]) -> list[str]:
             editing = Editing(loaded, lambda file: edited[file] if file in edited else self.read(file))
@@ -150,11 +179,11 @@ class StudioSession:
 
         if wanted.rename is not None and wanted.rename.name != wanted.rename.new:
             edited.update(self._renamed(loaded, wanted.rename))
-            loaded = self._topology(number, edited)
+            loaded = self._reloaded(loaded, edited)
         words = edit(wanted.do)
         if wanted.removes and loaded.topology is not None and loaded.topology.specs:
             before = loaded.topology
-            loaded = self._topology(number, edited)
+            loaded = self._reloaded(loaded, edited)
             assert loaded.topology is not None
             lost = lost_specifications(before, loaded.topology)
             words += edit(lambda editing: editing.remove_specifications(lost))
@@ -177,19 +206,19 @@ class StudioSession:
 
     def _opened(self, file: str, edited: Mapping[str, bytes]) -> Opened:
         """Open the topology with `edited` in place of the current contents."""
+        if file in self._descriptions:
+            return open_design(file, self.options.workspace({**self.contents, **edited}))
         opened, failures = open_unit(file, self.options, {**self.contents, **edited})
         if opened is None:
             raise Unpatchable(joined(failures))
         return opened
 
-    def _topology(self, number: int, edited: Mapping[str, bytes]) -> LoadedTopology:
-        """Reload the topology with index `number` after the edits in `edited`."""
-        file = self.gathered.topologies[number].source.file
-        number = sum(loaded.source.file == file for loaded in self.gathered.topologies[:number])
-        topologies = [loaded for loaded in self._opened(file, edited).topologies if loaded.topology is not None]
-        if number >= len(topologies):
-            raise Unpatchable("the edit would make the topology unreadable")
-        return topologies[number]
+    def _reloaded(self, loaded: LoadedTopology, edited: Mapping[str, bytes]) -> LoadedTopology:
+        """Load a topology again after the edits in `edited`."""
+        for candidate in self._opened(loaded.source.file, edited).topologies:
+            if candidate.index == loaded.index and candidate.topology is not None:
+                return candidate
+        raise Unpatchable("the edit would make the topology unreadable")
 
     def write(self, asked: Mapping[str, Any]) -> str:
         """Replace the text of one of the topology's files, or raise `RequestRefused`."""
@@ -230,7 +259,7 @@ class StudioSession:
         """Return the links plus, in a bridged topology, the other links of their connections."""
         if not 0 <= number < len(self.gathered.topologies) or self.gathered.pictures[number].kind != "relayed":
             return links
-        known = [link for part in self.gathered.networks[number] if part.topology for link in part.topology.links]
+        known = self._links(number)
         failed = {link.connection for link in known if link.id in links} - {None}
         return (*links, *(link.id for link in known if link.connection in failed and link.id not in links))
 

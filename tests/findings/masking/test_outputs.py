@@ -135,6 +135,6 @@ def test_the_studio_hides_the_password_and_saves_it_unchanged(tmp_path: Path) ->
         state = send("/data")
         send("/text", revision=0, file=state["file"], text="# edited\n" + state["texts"][state["file"]])
         form = {**state["forms"][0]["brokers"][0], "site": "leeds"}
-        send("/change", revision=1, do="change-broker", old="east", name="east", **form)
+        send("/change", revision=1, do="change-broker", old="east", **form)
         send("/save", revision=2)
     assert file.read_text(encoding="utf-8") == "# edited\n" + original.replace('@east"', '@east", site: leeds')

@@ -1,0 +1,127 @@
+"""Provide the values of the studio's forms. An element has a form only if the studio can write its change."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any
+
+from momlint.tools.studio.attributes import figure
+from momlint.tools.studio.overrides import overridable_links
+from momlint.tools.studio.removing import has_id
+from momlint.tools.studio.requests import INTERESTS
+
+if TYPE_CHECKING:
+    from momlint.findings import Place
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Link
+    from momlint.tools.view.form import Picture
+
+
+def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[str, Any]:
+    """Return the form values for the brokers, links, topics, subscriptions and publications of a topology.
+
+    ``links`` follows the links of `picture`. If it `is_design`, that diagram shows the deployed links. Each ``shared``
+    is the location of the entry that also declares other elements, or else empty.
+    """
+    topology = loaded.topology
+    assert topology is not None
+    overridable = overridable_links(loaded)
+    links = [_link_form(loaded, link) | {"overridable": link.id in overridable} for link in topology.links]
+    return {
+        "relayed": topology.protocol == "relay",
+        "brokers": [
+            {
+                "name": broker.id,
+                "shared": _shared(loaded, broker.place),
+                "site": broker.site or "",
+                "address": broker.address or "",
+                "tags": list(broker.tags),
+                "processing_ms": _shown(broker.processing_ms, 0.0),
+                "transit": broker.transit,
+            }
+            for broker in topology.brokers
+        ],
+        "links": _by_deployed_link(links, picture) if is_design else links,
+        "topics": [
+            {
+                "name": topic.name,
+                "shared": _shared(loaded, topic.place),
+                "publishers": [topology.brokers[broker].id for broker in topic.publishers],
+                "subscribers": [topology.brokers[broker].id for broker in topic.subscribers],
+                "max_latency_ms": _shown(topic.max_latency_ms, None),
+                "max_hops": _shown(topic.max_hops, None),
+            }
+            for topic in topology.topics
+        ],
+        "interests": [
+            {
+                "section": section,
+                "number": number,
+                "shared": _shared(loaded, interest.place),
+                "at": topology.brokers[interest.broker].id,
+                "filter": interest.filter,
+            }
+            for section, interests in zip(INTERESTS, (topology.subscriptions, topology.publications), strict=True)
+            for number, interest in enumerate(interests or ())
+        ],
+    }
+
+
+def _by_deployed_link(designed: list[dict[str, Any]], picture: Picture) -> list[dict[str, Any] | None]:
+    """Return the form of the designed link for each deployed one, or None if there is not exactly one."""
+    by_ends: dict[tuple[str, str], list[dict[str, Any]]] = defaultdict(list)
+    for form in designed:
+        by_ends[form["from"], form["to"]].append(form)
+        if not form["one_way"]:
+            by_ends[form["to"], form["from"]].append(form)
+    candidates = (by_ends[picture.brokers[link.tail].id, picture.brokers[link.head].id] for link in picture.links)
+    return [found[0] if len(found) == 1 else None for found in candidates][: picture.declared_links]
+
+
+def _shared(loaded: LoadedTopology, place: Place) -> str:
+    match = loaded.origins.match_of(place)
+    if match is None:
+        return ""
+    file, span, _ = loaded.locate(match.entry)
+    return f"{file}:{span.start.line}"
+
+
+def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
+    topology = loaded.topology
+    assert topology is not None
+    shared = _shared(loaded, link.place)
+    form: dict[str, Any] = {
+        "id": link.id,
+        "shared": shared,
+        "name": link.id if not shared and has_id(loaded, link) else "",
+        "from": topology.brokers[link.tail].id,
+        "to": topology.brokers[link.head].id,
+        "one_way": link.one_way,
+        "cost": _shown(link.cost, 1.0),
+        "cost_back": _shown(link.cost_back, link.cost),
+        "latency_ms": _shown(link.latency_ms, 0.0),
+        "latency_ms_back": _shown(link.latency_ms_back, link.latency_ms),
+        "availability": _shown(link.availability, None),
+    }
+    if topology.protocol != "relay":
+        return form
+    filters = [
+        {
+            "filter": entry.filter,
+            "strip": entry.strip,
+            "add": entry.add,
+            "deny": entry.deny,
+            "to": entry.to or "",
+            "to_syntax": entry.to_syntax or "",
+        }
+        for entry in link.filters or ()
+    ]
+    return form | {
+        "connection": link.connection or "",
+        "max_hops": _shown(link.max_hops, None),
+        "filters": None if link.filters is None else filters,
+    }
+
+
+def _shown(value: float | None, usual: float | None) -> str:
+    return figure(value, usual) or ""
