@@ -22,7 +22,11 @@ from tests.support.budget import ALL
 from tests.support.repositories import check, run, write
 from tests.support.timing import HANG_SECONDS, stretched
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.usefixtures("repository"),
+    pytest.mark.skipif(not ALL, reason="runs with `scripts/check --all`"),
+]
 
 CLUSTERS = ["east", "west", "north"] if ALL else ["east", "west"]
 #: With three clusters, the last two seeds give cycles that mix the policies. With two, seed 6 loops.
@@ -44,7 +48,6 @@ CONNECTOR = {
     "sync.topic.acls.enabled": "false",
     "sync.topic.configs.enabled": "false",
     "emit.offset-syncs.enabled": "false",
-    "offset-syncs.topic.replication.factor": 1,
     # A flow copies two messages a second, so that a loop takes little CPU time.
     "source.consumer.fetch.min.bytes": 100_000,
     "source.consumer.max.partition.fetch.bytes": 1,
@@ -113,6 +116,7 @@ def settled(console: Console, predicted):
     """Return the copies once they are as predicted and have stayed so for several refreshes, or after a long wait."""
     deadline = time.monotonic() + HANG_SECONDS
     while observed(console, predicted) != predicted and time.monotonic() < deadline:
+        assert console.project.is_running("mirror"), console.project.complaints()
         time.sleep(REFRESH_SECONDS)
     time.sleep(stretched(4 * REFRESH_SECONDS))
     return observed(console, predicted)
