@@ -134,6 +134,8 @@ CASES = {
     "links.per_subscription": DEMAND + ", links: [{from: a, to: c, demand_hops: 1, <<per_subscription: true>>}]",
     "links.deduplicated": "links: [{from: a, to: c, <<deduplicated: true>>}]",
     "links.alternatives": "links: [{from: c, to: x, <<alternatives: {x: [a]}>>}], brokers: {x: {external: true}}",
+    "links.returns": "links: [{from: c, to: x, alternatives: {x: [a]}, <<returns: false>>}], "
+    "brokers: {x: {external: true}}, colours: {red: [x]}",
     "links.choice": RIVAL.replace("choice: {%s}", "<<choice: {group: g}>>"),
     "links.choice.group": RIVAL % "group: <<g|h>>",
     "links.choice.alternative": RIVAL % "group: g, <<alternative: p>>",

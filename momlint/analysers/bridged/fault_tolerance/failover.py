@@ -137,7 +137,8 @@ class Failovers:
         others = tolerated(relay, is_spared)
         failures += islice(others, MAX_FAILURES)
         for failure in failures:
-            for way in suspect_ways if moving.isdisjoint(failure.down) else self._ways:
+            ways = suspect_ways if moving.isdisjoint(failure.down) else self._ways
+            for way in ways:
                 scenario = replace(failure, way=way)
                 if self._has_suspects(scenario):
                     yield from (named(draft, scenario) for draft in self._faults_under_picks(scenario))
