@@ -221,7 +221,8 @@ class Failovers:
 
     def single_moves(self) -> list[Draft]:
         """Return a warning for each loop that arises when one connection moves to a standby address."""
-        relay, drafts = self._relay, []
+        relay = self._relay
+        drafts: list[Draft] = []
         moves = (move for move in suspect_moves(relay) if next(iter(move.values())).connection not in self._looping)
         filter_count = max(1, sum(len(arc.entries) for arc in relay.arcs))
         for move in islice(moves, 1 + _MAX_FILTERS // filter_count):

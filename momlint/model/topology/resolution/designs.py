@@ -125,11 +125,12 @@ class DesignResolver:
         written = [with_valid_filters(context, self._syntax, link) for link in self._links.take()]
         documents = (context.documents[number] for number, _ in self._written)
         has_lost_entries = any({"links", "brokers"} & (checked.incomplete | checked.lost) for checked in documents)
-        has_mistakes = len(written) < len(self._entries) or mistakes < len(context.drafts) or self._brokers.unknown
+        has_mistakes = len(written) < len(self._entries) or mistakes < len(context.drafts)
+        has_mistakes |= bool(self._brokers.unknown)
         if self._kinds is not None:
             self._lowered = self._kinds.lower(written, is_compared=True)
             design.leaf_nodes = {link.place: link.tail for link in written if link.kind == "leaf"}
-            has_mistakes = has_mistakes or self._kinds.has_mistakes
+            has_mistakes |= self._kinds.has_mistakes
         design.is_valid = not (has_lost_entries or has_mistakes or "brokers" in context.lost)
         design.with_cost = {place for place, entry in self._entries.items() if "cost" in entry.model_fields_set}
         return written

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from momlint.model.network.filter_layers import MAX_FILTERS
 from momlint.model.network.locations import At
 from momlint.model.network.model import HERE, Filter, Route
 from momlint.readers.products.config_tree import ConfigEntry
-from momlint.readers.products.mqtt.copies import MAX_FILTERS
 from momlint.readers.products.mqtt.emqx_echoes import feeds
 from momlint.readers.products.mqtt.hocon_values import value_of
 

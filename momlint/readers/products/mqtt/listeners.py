@@ -12,6 +12,7 @@ from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import phrase
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import Broker
+from momlint.model.network.filter_layers import MAX_FILTERS
 from momlint.model.network.locations import At
 from momlint.model.network.model import End, Filter, Route
 from momlint.model.network.peers import Linked, Peers
@@ -21,7 +22,7 @@ from momlint.readers.products.mqtt.attachments import attachment
 from momlint.readers.products.mqtt.bridge_acls import BridgeTarget, with_acls
 from momlint.readers.products.mqtt.bridge_flag import apply_flags
 from momlint.readers.products.mqtt.connections import has_websockets, with_websocket_wording
-from momlint.readers.products.mqtt.copies import MAX_FILTERS, split_copies
+from momlint.readers.products.mqtt.copies import split_copies
 from momlint.readers.products.mqtt.emqx_clusters import report_clusters
 from momlint.readers.products.mqtt.filters import overlap, published
 from momlint.readers.products.mqtt.rights import user_logins, without_system_topics

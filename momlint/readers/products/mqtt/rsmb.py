@@ -11,6 +11,7 @@ from momlint.model.facts.stores import StoreSetting
 from momlint.model.network import hop_facts
 from momlint.model.network.addresses import read_port
 from momlint.model.network.clusters import location_of
+from momlint.model.network.filter_layers import MAX_FILTERS
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import Listener
 from momlint.model.network.users import UserList
@@ -18,7 +19,6 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.mqtt.bridges import DIRECTIONS, BridgeDoubt, BridgeSettings, TopicLine, add_connection
 from momlint.readers.products.mqtt.connections import EVERYBODY, MQTT, SERVES_MQTT, UNRESTRICTED, logins_of
-from momlint.readers.products.mqtt.copies import MAX_FILTERS
 from momlint.readers.products.mqtt.filters import is_filter, overlap
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, flag_of, lines_of
 from momlint.readers.products.mqtt.server import Echo, ListenerAccess, add_hosts, add_server, server_of
