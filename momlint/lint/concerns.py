@@ -48,8 +48,7 @@ def with_concerns(
     if not requirements:
         return [*findings]
     by_topic = {requirement.topic: requirement for requirement in requirements}
-    subscriptions = loaded.topology.subscriptions if loaded.topology and loaded.topology.links else None
-    has_subscriptions = any(not interest.local for interest in subscriptions or ())
+    has_subscriptions = bool(loaded.topology and loaded.topology.links and loaded.topology.subscriptions)
     concerned = [_with_named(finding, by_topic, has_subscriptions=has_subscriptions) for finding in findings]
     concerned = _with_refusals(concerned)
     about_links = [index for index, finding in enumerate(concerned) if finding.meaning.link is not None]

@@ -127,10 +127,13 @@ class Reference:
     @cached_property
     def messages(self):
         """Map each publisher to the topics that it may publish."""
-        return {
-            publisher: [topic for topic in self.topics if not publisher.filter or publisher.filter.matches(topic)]
-            for publisher in self.publishers
-        }
+        messages = {}
+        for publisher in self.publishers:
+            # Behind a prefix, a leading wildcard also matches a level that starts with a dollar.
+            prefix = self.document["brokers"][publisher.home].get("prefix", "") if publisher.has_prefix else ""
+            stored = publisher.filter and publisher.filter._replace(text=prefix + publisher.filter.text)
+            messages[publisher] = [topic for topic in self.topics if not stored or stored.matches(prefix + topic)]
+        return messages
 
     def entry_of(self, client):
         return self.entries.get(client.key, {})

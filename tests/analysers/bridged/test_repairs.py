@@ -1,11 +1,13 @@
 """Links that stay at a standby after a repair. `tests/brokers/test_repairs.py` confirms the facts on real brokers."""
 
 import json
+from contextlib import nullcontext
 
 import pytest
 
 import momlint
 from tests.analysers.bridged.certifying import certify
+from tests.support.reductions import forced_reductions
 from tests.support.repositories import run, write
 
 KIOSK = """\
@@ -212,3 +214,41 @@ def test_a_fleet_fails_if_the_link_of_its_standby_hub_can_fail():
     report = momlint.check_text(fleet(20, failures))
     cuts = {finding.witness.cut for finding in report.findings if finding.code == "MOM510"}
     assert cuts == {("a",), ("b",)}
+
+
+def test_a_link_that_stays_can_take_the_messages_of_a_choice_at_its_standby():
+    text = f"""\
+momlint: 1
+brokers: [north, south, kiosk]
+routing: {ANY_PRODUCT}
+links:
+  - {{from: south, to: north, choice: {{group: consumers}}}}
+  - {{from: north, to: kiosk, choice: {{group: consumers}}, alternatives: {{north: [south]}}, returns: false}}
+topics:
+  sales: {{publishers: [south], subscribers: [north]}}
+failures:
+  colours: {{outage: [north--kiosk]}}
+"""
+    assert [code for code, _ in faults(checked(text))] == ["MOM803"]
+    assert checked(text.replace("returns: false", "returns: true")).verdict.status == "proved"
+
+
+@pytest.mark.parametrize("search", [nullcontext, forced_reductions])
+def test_a_link_that_stays_can_join_an_unprotected_subscriber_to_the_core(search):
+    text = f"""\
+momlint: 1
+brokers: [north, south, kiosk, relay]
+routing: {ANY_PRODUCT}
+links:
+  - {{between: [north, south]}}
+  - {{between: [kiosk, south]}}
+  - {{between: [relay, north], alternatives: {{north: [south]}}, returns: false}}
+topics:
+  prices: {{publishers: [north], subscribers: [kiosk]}}
+failures:
+  tolerate: {{links: 1}}
+  unprotected: [kiosk, south]
+"""
+    with search():
+        assert [code for code, _ in faults(checked(text))] == ["MOM510"]
+        assert checked(text.replace("returns: false", "returns: true")).verdict.status == "proved"

@@ -457,3 +457,16 @@ def test_a_client_behind_a_prefix_does_not_publish_the_prefix_alone(syntax, sepa
         "topics": {everything: {"publishers": ["plant"], "subscribers": ["cloud"]}},
     }
     assert momlint.check_text(json.dumps(document)).verdict.status == "proved"
+
+
+@pytest.mark.parametrize("is_local", [False, True])
+def test_a_cut_subscription_does_not_fail_an_entry(is_local):
+    text = text_of(
+        link("plant", "hub"),
+        link("hub", "cloud", id="wan"),
+        topics={"alarm": {"publishers": ["plant"], "subscribers": ["hub"]}},
+        subscriptions=[{"at": "cloud", "filter": "alarm", "local": is_local}],
+        colours={"outage": ["wan"]},
+    )
+    verdict = momlint.check_text(text).verdict
+    assert (verdict.status, [entry.state for entry in verdict.requirements]) == ("failed", ["holds"])

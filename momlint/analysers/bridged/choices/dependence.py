@@ -2,7 +2,8 @@
 
 An address choice is a link address that may lead to any of several brokers, such as a load balancer. A *terminal* is a
 broker that forwards nothing it receives, so the choices of its links matter only for messages that start or end there.
-All other choices are *inner*.
+All other choices are *inner*. So is one that moves a link into a ``choice`` group with other links, its *rivals*,
+because that link may then take their messages.
 
 To find the inner choices of a message, this module builds one topology with the arcs of all picks and standbys, and
 collects the links on the message's paths there. A set of links is an integer with one bit per link that has an inner
@@ -51,6 +52,11 @@ class Dependence:
             self._entering[channel.head].append(channel)
             self._ports[arc.tail].add(channel.tail)
             self._ports[arc.head].add(channel.head)
+        #: The links in each ``choice`` group, by its broker and name.
+        self._rivals: dict[tuple[int, str], set[int]] = defaultdict(set)
+        for arc in self._union.arcs:
+            if arc.choice is not None:
+                self._rivals[arc.tail, arc.choice.group].add(arc.link)
         for broker, names in self._choices_by_fixed_end().items():
             if not any(map(self._passes_on, self._ports[broker])):
                 self._add_terminal(broker, names)
@@ -74,12 +80,16 @@ class Dependence:
         return {*self.sending.get(source, ()), *inner, *self.receiving.get(target, ())}
 
     def _choices_by_fixed_end(self) -> dict[int, set[str]]:
-        """Group the choices whose links all have the same broker at their other end."""
+        """Group the choices whose links all have the same broker at their other end, and no rivals elsewhere."""
         ends: dict[str, set[int | None]] = defaultdict(set)
         for link in self._links:
             for choice in link.address_choices:
                 other = link.tail if choice.at_head else link.head
                 ends[choice.name].add(None if other in dict(link.alternatives) else other)
+        for (broker, _), rivals in self._rivals.items():
+            names_by_link = [{choice.name for choice in self._links[link].address_choices} for link in rivals]
+            for name in set.union(*names_by_link) - set.intersection(*names_by_link):
+                ends[name].add(broker)
         grouped: dict[int, set[str]] = defaultdict(set)
         for name, (end, *others) in ends.items():
             if end is not None and not others:
@@ -125,7 +135,10 @@ class Dependence:
         """Return the links that a message may cross after it leaves each port, and before it reaches each broker."""
         arcs = [self._union.arcs[channel.arc] for channel in self._channels]
         bits = {link: 1 << bit for bit, link in enumerate(self._inner_links)}
-        own_links = {state: bits[arc.link] for state, arc in enumerate(arcs) if arc.link in bits}
+        own_links = {}
+        for state, arc in enumerate(arcs):
+            links = (arc.link,) if arc.choice is None else self._rivals[arc.tail, arc.choice.group]
+            own_links[state] = sum(bits.get(link, 0) for link in links)
         ordered, successors = components(self._graph(), range(len(arcs)))
         predecessors: dict[int, list[int]] = defaultdict(list)
         for node, following in successors.items():

@@ -20,7 +20,8 @@ from typing import NamedTuple
 from momlint.analysers.bridged.choices.dependence import Dependence
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.picks import Way
+from momlint.analysers.bridged.model.picks import Way, with_every_end
+from momlint.analysers.unprotected import core_of
 from momlint.model.facts.choices import AddressChoice
 
 #: A check that needs more ways is undecided.
@@ -72,6 +73,44 @@ class Ways:
         if not self.choices:
             return []
         return _without_first_picks(_packed(way for messages in traffic for way in self._of(messages)))
+
+    def with_ways_to_core(self, ways: Sequence[Way]) -> list[Way]:
+        """Combine some ways with the picks that may join an unprotected broker to the core. Raises `TooLarge`.
+
+        Such a pick decides whether a lost route is exempt, although no message of that route may cross its link.
+        """
+        if not self._groups_near_core:
+            return [*ways]
+        combined = [{**way, **picks} for way in ({}, *ways) for picks in self._combinations(self._groups_near_core)]
+        distinct = {frozenset(way.items()): way for way in _without_first_picks([*ways, *combined])}
+        if len(distinct) > MAX_WAYS:
+            raise TooLarge
+        return [*distinct.values()]
+
+    @cached_property
+    def _groups_near_core(self) -> list[list[str]]:
+        """Group the choices that can join an unprotected broker to the core, or to another one that relays.
+
+        One link to the core is enough, so the choices of the links that end in the core pick alike.
+        """
+        topology, numbers = self._relay.topology, self._relay.numbers
+        connections: dict[int, set[str]] = defaultdict(set)
+        for arc in with_every_end(self._relay, with_standbys=True).arcs:
+            connections[arc.tail].add(arc.connection)
+            connections[arc.head].add(arc.connection)
+        passable = {broker for broker in topology.unprotected if len(connections[broker]) > 1}
+        passable = {broker for broker in passable if topology.brokers[broker].transit}
+        core, from_core, others = core_of(topology), set(), set()
+        for link in topology.links:
+            for choice in link.address_choices:
+                fixed_end = link.tail if choice.at_head else link.head
+                is_near = any(numbers.get(name) in topology.unprotected for name in choice.brokers)
+                if is_near and fixed_end in core:
+                    from_core.add(choice.name)
+                elif is_near and fixed_end in passable:
+                    others.add(choice.name)
+        groups = [sorted(from_core - others), *([name] for name in sorted(others))]
+        return [names for names in groups if names]
 
     def _of(self, traffic: TrafficEnds) -> Iterator[Way]:
         """Yield ways that combine the picks of the terminals with the picks of the inner choices, for some messages."""

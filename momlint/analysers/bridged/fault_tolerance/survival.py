@@ -382,6 +382,8 @@ class Survival:
         numbers = [number for number, requirement in enumerate(self.requirements) if requirement.topic.name in keys]
         try:
             others = ways.covering(self._sampler.traffic(number, scenario) for number in numbers)
+            if connected is not None and scenario.colour is None:
+                others = ways.with_ways_to_core(others)
         except TooLarge:
             self.undecided += sorted(keys.difference(self.undecided))
             return first
