@@ -11,7 +11,8 @@ why: >-
   A proof holds only for brokers that forward as the topology says. Kafka, Mosquitto, NATS and RabbitMQ relay messages
   and compute no routes. Qpid and Zenoh route them. NATS also closes any leaf connection that completes a cycle,
   whatever its filters are. A Qpid network has at most 128 interior routers. The `kind` of a link must be one that the
-  product has, and fit the link's ends. A contradiction in a broker's `kind` is a warning, but it withholds the proof too.
+  product has, and fit the link's ends. A contradiction in a broker's `kind` is a warning, but it withholds the proof
+  too.
 remedy: >-
   Name the product in `routing.product`, and omit `routing.protocol`. For NATS, give the links of a cluster
   `kind: route` and those between clusters `kind: gateway`, and remove leaf connections until they form a tree.
