@@ -1,6 +1,8 @@
 """Select each error of many faulty files in a browser, and compare its drawing with the file and the error's witness.
 
-Usage: python -m tests.tools.view.case_series COUNT
+Usage: python -m tests.tools.view.case_series COUNT [FIRST]
+
+COUNT is the number of faulty files, and FIRST the first routed seed.
 """
 
 import sys
@@ -18,6 +20,7 @@ from momlint.tools.view.page import page
 from tests.reference import bridged_comparison, routed_series
 from tests.reference.bridged_generator import generate
 from tests.reference.routed import link_name
+from tests.support.timing import HANG_SECONDS
 from tests.tools.view.browsers import open_browser
 
 #: Select each error, and return the names of what the diagram marks. A stack counts only as failed.
@@ -48,9 +51,9 @@ return all("#findings .error button").map((button) => {
 """
 
 
-def candidates():
+def candidates(first=0):
     """Yield the name and the text of bridged and routed files in turn. Some routed ones have no error."""
-    for seed in count():
+    for seed in count(first):
         yield f"bridged-{2 * seed + 1}.yaml", bridged_comparison.text_of(generate(2 * seed + 1))
         yield f"routed-{seed}.yaml", routed_series.text_of(routed_series.topology_of(seed))
 
@@ -116,9 +119,10 @@ def compared(browser, folder, files):
         yield Path(finding.file).name, finding, [*flaws_of(finding, documents[finding.file], drawing)]
 
 
-def main(wanted):
-    browser, files, totals = open_browser(1400, 900), candidates(), Counter()
-    browser.set_script_timeout(600)
+def main(wanted, first=0):
+    browser, files, totals = open_browser(1400, 900), candidates(first), Counter()
+    browser.set_page_load_timeout(HANG_SECONDS)
+    browser.set_script_timeout(HANG_SECONDS)
     faulty = set()
     try:
         while len(faulty) < wanted:
@@ -137,4 +141,4 @@ def main(wanted):
 
 
 if __name__ == "__main__":
-    main(int(sys.argv[1]))
+    main(*map(int, sys.argv[1:]))

@@ -10,6 +10,7 @@ from momlint.tools.view import routed_samples
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import page, svg
 from tests.support.budget import ALL
+from tests.support.timing import HANG_SECONDS
 from tests.tools.view.browsers import find, needed, open_browser, text
 from tests.tools.view.case_series import DRAWINGS, candidates, compared
 from tests.tools.view.estates import ESTATES, write_estate
@@ -22,6 +23,8 @@ pytestmark = pytest.mark.slow
 def browser():
     needed()
     browser = open_browser(1400, 900)
+    browser.set_page_load_timeout(HANG_SECONDS)
+    browser.set_script_timeout(HANG_SECONDS)
     yield browser
     log = browser.get_log("browser")
     browser.quit()
