@@ -346,7 +346,7 @@ class OverviewArrangement(Arrangement):
         focus, first = self._overview.focus, self._picture.links[line.members[0]]
         if not line.label.lines or {first.tail, first.head} <= focus.brokers:
             return None
-        return tuple(line.label.lines), frozenset(line.label.faulty), line.members[0] in focus.failed_links
+        return tuple(line.label.lines), frozenset(line.label.faulty), first.kind, line.members[0] in focus.failed_links
 
     def _placed(
         self, sizes: tuple[Point, ...], edges: tuple[Edge, ...], frames: tuple[Frame, ...], height: float

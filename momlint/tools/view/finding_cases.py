@@ -139,8 +139,21 @@ def _ways(
     if finding.witness in picture.lost_messages:
         way, usual_way, _ = picture.lost_messages[finding.witness]
         return [picture.ways[way]], None if usual_way is None else picture.ways[usual_way]
-    # In a bridged topology, the path of a lost pair does not say where the message stops.
-    return [way for way in traced if way.stops and not way.arrives and picture.kind == "routed"], usual
+    if picture.kind == "routed":
+        return [way for way in traced if way.stops and not way.arrives], usual
+    return _uncertain_ways(finding, highlight, picture), usual
+
+
+def _uncertain_ways(finding: Finding, highlight: Highlight, picture: Picture) -> list[DrawnPath]:
+    """Return the path of a message that belongs to no requirement, and that arrives only under some choices."""
+    if highlight.pair is None or highlight.state != 0 or finding.witness is None:
+        return []
+    lost = picture.pairs[highlight.pair]
+    for pair in picture.pairs:
+        has_same_ends = (pair.tail, pair.head) == (lost.tail, lost.head)
+        if has_same_ends and pair.usual.status == "ok" and finding.witness.topic in pair.label.split(" as "):
+            return [picture.ways[way]._replace(says="may not arrive", arrives=False) for way in pair.usual.ways[:1]]
+    return []
 
 
 def _plainest_loss(finding: Finding, picture: Picture, case: FindingCase) -> tuple[int, DrawnPath] | None:

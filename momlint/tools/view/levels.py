@@ -116,8 +116,11 @@ def _is_clear(sheet: Sheet, layout: DiagramLayout, limits: _Limits, height: floa
 
 
 def _repeats_entry(picture: Picture) -> bool:
-    """Return whether one entry of ``links`` has so many labels that a coarser level is clearer."""
-    labels = Counter(picture.links[connector.members[0]].entry for connector in picture.connectors if connector.label)
+    """Return whether one entry of a large estate has so many labels that a coarser level is clearer."""
+    if len(picture.brokers) <= MAX_BOXES:
+        return False
+    labelled = (picture.links[connector.members[0]] for connector in picture.connectors if connector.label)
+    labels = Counter(link.entry for link in labelled if link.kind != "standby")
     return any(count > _MAX_LABELS_OF_ENTRY for count in labels.values())
 
 
