@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import time_limit, written_time
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.route_results import Result, RouteResults, RouteSet, ScenarioResults
@@ -26,6 +27,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined
 from momlint.findings.masking import mask
 from momlint.findings.verdict import Condition, Standing, State
+from momlint.model.topology.resolved import Topic
 from momlint.tools.flow.conditions import CheckedCondition
 from momlint.tools.view.bridged_lengths import LongestRoute, longest_routes
 from momlint.tools.view.conditions import HopConditions
@@ -38,11 +40,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from momlint.analysers.bridged.model.form import Relay
-    from momlint.analysers.bridged.model.requirements import Requirement
     from momlint.findings import Finding
     from momlint.findings.verdict import RequirementState
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Topic
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.tools.view.standbys import Standbys
 
@@ -178,7 +178,10 @@ class BridgedRoutes:
         return LostMessage(way, usual, tuple(map(self._standbys.of, arcs)))
 
     def _between_ends(self, finding: Finding, scenario: Scenario) -> Iterator[Requirement]:
-        """Yield each route between the ends of a finding's witness as a requirement, those of its topics first."""
+        """Yield each route between the ends of a finding's witness as a requirement, those of its topics first.
+
+        A subscription has no requirement if no publisher is declared, so the witness's own topic comes last.
+        """
         witness, moved = finding.witness, scenario.moved
         assert witness is not None
         numbers = {mask(broker.id): number for number, broker in enumerate(self._picture.brokers)}
@@ -192,6 +195,11 @@ class BridgedRoutes:
                 for subscriber in requirement.subscribers:
                     if subscriber.broker in goals or (subscriber.queue and subscriber.queue.broker in goals):
                         yield requirement._replace(publishers=(home,), subscribers=(subscriber,), never=(), readers=())
+        if witness.topic and source is not None and destination is not None:
+            brokers = scenario.normal.topology.brokers
+            name, place = witness.topic.removeprefix(brokers[source].prefix), brokers[destination].place
+            topic = Topic(name, place, (source,), (destination,))
+            yield Requirement(topic, (source,), (Subscriber(destination, place),), never=())
 
     def _most_useful_first(self, records: Mapping[str, RequirementState]) -> list[str]:
         """Order the keys: those that do not hold come first, and the entries of ``topics`` take turns."""

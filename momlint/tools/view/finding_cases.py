@@ -139,21 +139,11 @@ def _ways(
     if finding.witness in picture.lost_messages:
         way, usual_way, _ = picture.lost_messages[finding.witness]
         return [picture.ways[way]], None if usual_way is None else picture.ways[usual_way]
-    if picture.kind == "routed":
-        return [way for way in traced if way.stops and not way.arrives], usual
-    return _uncertain_ways(finding, highlight, picture), usual
-
-
-def _uncertain_ways(finding: Finding, highlight: Highlight, picture: Picture) -> list[DrawnPath]:
-    """Return the path of a message that belongs to no requirement, and that arrives only under some choices."""
-    if highlight.pair is None or highlight.state != 0 or finding.witness is None:
-        return []
-    lost = picture.pairs[highlight.pair]
-    for pair in picture.pairs:
-        has_same_ends = (pair.tail, pair.head) == (lost.tail, lost.head)
-        if has_same_ends and pair.usual.status == "ok" and finding.witness.topic in pair.label.split(" as "):
-            return [picture.ways[way]._replace(says="may not arrive", arrives=False) for way in pair.usual.ways[:1]]
-    return []
+    if picture.kind == "routed" and usual is not None and usual.arrives and not traced:
+        # The diagram has no routes for this failure, so the message follows those of normal operation.
+        traced = [_until_failure(usual._replace(says=""), failure)]
+    # In a bridged topology, the path of a lost pair does not say where the message stops.
+    return [way for way in traced if way.stops and not way.arrives and picture.kind == "routed"], usual
 
 
 def _plainest_loss(finding: Finding, picture: Picture, case: FindingCase) -> tuple[int, DrawnPath] | None:
@@ -256,6 +246,8 @@ def _sentences(case: FindingCase, picture: Picture) -> Iterator[str]:
         yield f"The copies take {listed([_spelt(other.stops, picture) for other in case.ways], 2, plain=True)}."
     elif _loops(way):
         yield f"The message loops: {_spelt(passed, picture)}."
+    elif case.stop is not None and not passed[1:] and case.goal is not None and picture.kind == "relayed":
+        yield f"No link takes the message from {name(case.stop)} towards {name(case.goal)}."
     elif case.stop is not None and not passed[1:]:
         yield f"The message does not leave {name(case.stop)}."
     elif case.stop is not None:

@@ -156,13 +156,17 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
             "line": record.line,
             "state": record.state.value,
             "reason": mask(record.reason),
-            "findings": [*dict.fromkeys(findings[cited[:3]] for cited in record.findings if cited[:3] in findings)],
+            "findings": [*dict.fromkeys(findings[place[:3]] for place in record.findings if place[:3] in findings)],
         }
         if id(record) in drawn:
             number, requirement = drawn[id(record)]
             entry |= {"estate": number, "routes": requirement.routes, "omitted": requirement.omitted}
             entry |= {"usual": requirement.usual, "others": requirement.others}
             entry["worst"] = requirement.worst and _set_fields(requirement.worst)
+            if requirement.worst and requirement.worst.finding is not None:
+                # The page folds the findings of one cause, so their positions differ from those in the report.
+                cited = gathered.report.findings[requirement.worst.finding]
+                entry["worst"]["finding"] = findings[cited.code, cited.file, cited.span.start.line]
         entries.append(entry)
     return entries
 
