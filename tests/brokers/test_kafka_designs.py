@@ -28,12 +28,12 @@ pytestmark = [
     pytest.mark.skipif(not ALL, reason="runs with `scripts/check --all`"),
 ]
 
-CLUSTERS = ["east", "west", "north"] if ALL else ["east", "west"]
-#: With three clusters, the last two seeds give cycles that mix the policies. With two, seed 6 loops.
-SEEDS = [*range(18), 46, 116] if ALL else [5, 6]
+CLUSTERS = ["east", "west", "north"]
+#: The last two seeds give cycles that mix the policies, so that the names grow.
+SEEDS = [*range(18), 46, 116]
 #: A message loops if a topic has this many copies of it, or a name has this many prefixes. No flow copies such a name.
 MANY_COPIES, MANY_PREFIXES = 12, 5
-REFRESH_SECONDS = 3 if ALL else 1
+REFRESH_SECONDS = 3
 WORKER = {
     "bootstrap.servers": "east:9092",
     "key.converter": "org.apache.kafka.connect.converters.ByteArrayConverter",
