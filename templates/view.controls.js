@@ -182,10 +182,10 @@ function start() {
   darkness.addEventListener("change", showTheme);
   new ResizeObserver(drawMatrix).observe($("matrix"));
   load(JSON.parse($("data").textContent));
-  if (!$("studio")) {
-    document.body.style.setProperty("--header", `${document.querySelector("header").offsetHeight}px`);
-    openOnFailure();
-  }
+  // The studio's diagram also takes the margin at the bottom of the window.
+  const margin = $("studio") ? 12 : 0;
+  document.body.style.setProperty("--header", `${document.querySelector("header").offsetHeight - margin}px`);
+  if (!$("studio")) openOnFailure();
   showTheme();
 }
 
