@@ -307,9 +307,9 @@ class Reference:
                     if failing.isdisjoint((addresses[-1], connection_of(link))):
                         break
                     addresses.append(standby)
-                links_of[connection_of(link), end, frozenset(addresses)].append(link["id"])
+                links_of[connection_of(link), frozenset(ends_of(link)), end, frozenset(addresses)].append(link["id"])
         places = [{}]
-        for (_, end, addresses), ids in links_of.items():
+        for (_, _, end, addresses), ids in links_of.items():
             moves = [{(id_, end): standby for id_ in ids} for standby in sorted(addresses - {end})]
             places += [placed | move for placed, move in product(places, moves)]
         return places

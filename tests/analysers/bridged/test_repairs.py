@@ -252,3 +252,20 @@ failures:
     with search():
         assert [code for code, _ in faults(checked(text))] == ["MOM510"]
         assert checked(text.replace("returns: false", "returns: true")).verdict.status == "proved"
+
+
+def test_two_brokers_stay_independently_although_their_links_share_a_connection():
+    text = """\
+momlint: 1
+brokers: [till, screen, north, south]
+routing: {protocol: relay}
+links:
+  - {from: till, to: north, connection: shop, alternatives: {north: [south]}, returns: false}
+  - {from: north, to: screen, connection: shop, alternatives: {north: [south]}, returns: false}
+topics:
+  sales: {publishers: [till], subscribers: [screen]}
+failures:
+  tolerate: {brokers: 1, among: [north]}
+"""
+    assert {code for code, _ in faults(checked(text))} == {"MOM803"}
+    assert checked(text.replace("returns: false", "returns: true")).verdict.status == "proved"

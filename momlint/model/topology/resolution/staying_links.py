@@ -112,7 +112,7 @@ class _Failures:
 
 
 class _Choices:
-    """The new address choices. The links of one connection share a choice, because they move together."""
+    """The new address choices. The links of one connection and one dialling process move together, and share one."""
 
     def __init__(self, topology: Topology) -> None:
         self._brokers = topology.brokers
@@ -120,7 +120,10 @@ class _Choices:
 
     def of(self, link: Link, addresses: Sequence[int]) -> AddressChoice:
         """Return the choice among an end of a link and some of its standbys."""
-        key = _connection_of(link), addresses[0], frozenset(addresses)
+        dialler = self._brokers[link.tail if addresses[0] == link.head else link.head]
+        if dialler.part_of is not None:
+            dialler = self._brokers[dialler.part_of]
+        key = _connection_of(link), dialler.host or dialler.id, addresses[0], frozenset(addresses)
         if key not in self._known:
             first, *standbys = names = tuple(self._brokers[number].id for number in addresses)
             any_standby = joined([f"`{name}`" for name in standbys], "or")
