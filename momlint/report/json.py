@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from momlint.base.escaping import json_printable
 from momlint.base.old_files import is_old, plain_name
 from momlint.findings import span_object
+from momlint.findings.masking import mask
 from momlint.findings.verdict import SolverCheck
 from momlint.report.census import census_object
 from momlint.report.requirements import count_by_state
@@ -205,7 +206,7 @@ def witness_object(witness: Witness) -> dict[str, Any]:
 
 def affected_object(affected: Affected) -> dict[str, Any]:
     """Convert the affected topics and the number of broker pairs to a JSON object."""
-    return {"topics": list(affected.topics), "pairs": affected.pairs}
+    return {"topics": [*map(mask, affected.topics)], "pairs": affected.pairs}
 
 
 def _deployment(entry: DeploymentState) -> dict[str, Any]:

@@ -103,7 +103,7 @@ def affected_line(affected: Affected) -> str:
     """Format the affected topics and pairs as ``topics a and b; 12 source-destination pairs``."""
     parts = []
     if affected.topics:
-        names = listed(affected.topics, NAMES_SHOWN, plain=True)
+        names = mask(listed(affected.topics, NAMES_SHOWN, plain=True))
         parts.append(f"{'topic' if len(affected.topics) == 1 else 'topics'} {names}")
     if affected.pairs:
         parts.append(counted(affected.pairs, "source-destination pair"))

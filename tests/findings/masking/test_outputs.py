@@ -50,6 +50,15 @@ def test_every_product_has_a_deployment() -> None:
     assert set(BROKERS) == set(registry.PRODUCTS)
 
 
+@pytest.mark.slow
+def test_no_format_shows_a_password_in_the_name_of_an_affected_topic(run: Run) -> None:
+    topics = {f"amqp://user:{PASSWORD}@host/orders": {"publishers": ["a"], "subscribers": ["c"]}}
+    topology = {"momlint": 1, "brokers": ["a", "b", "c"], "links": [{"between": ["a", "b"]}], "topics": topics}
+    write({"topology.yaml": json.dumps(topology, indent=1)})
+    outputs = {name: run("check", "topology.yaml", "--format", name) for name in FORMATS}
+    assert "affects: topic amqp://***@host/orders" in outputs["text"]
+
+
 @pytest.mark.parametrize("product", PRODUCTS)
 @pytest.mark.slow
 def test_no_format_shows_the_password(run: Run, product: str) -> None:
