@@ -55,6 +55,17 @@ def random_topology(rng, **switches):
     return topology
 
 
+def add_overridden_keys(rng, topology):
+    """Sometimes add keys that others override: costs beside `metric: latency`, and routes beside recovery tables."""
+    routing = topology["routing"]
+    if "metric" in routing and rng.random() < 0.1:
+        rng.choice(topology["links"])["cost"] = rng.choice([2, 9])
+    if topology.get("failures", {}).get("recovery") and rng.random() < 0.3:
+        arc = rng.choice(RoutedNetwork(topology).arcs)
+        set_row(topology, arc.tail, arc.head, arc.head)
+        routing |= rng.choice([{}, {"static_rows": "withdraw"}, {"after_failure": "keep"}, {"protocol": "tables"}])
+
+
 def exposed_topology(rng):
     """Return a topology with random unprotected brokers. One edit of a sound topology seldom cuts only their routes."""
     topology = sound_topology(rng, tolerate=False, recovery=False, tables=False, keep=False, colours=False)

@@ -22,7 +22,13 @@ import yaml
 import momlint
 from momlint.cli import main
 from tests.reference.routed import REFUTING, RoutedNetwork, Scenario
-from tests.reference.routed_generator import FEATURES, exposed_topology, features_of, random_topology
+from tests.reference.routed_generator import (
+    FEATURES,
+    add_overridden_keys,
+    exposed_topology,
+    features_of,
+    random_topology,
+)
 from tests.support.commands import Ran
 from tests.support.reductions import forced_reductions
 
@@ -181,7 +187,10 @@ def _needed_items(topology, faults, report):
 
 def topology_of(seed):
     """Return the topology of a seed."""
-    return exposed_topology(Random(seed)) if seed % 10 == 1 else random_topology(Random(seed))
+    rng = Random(seed)
+    topology = exposed_topology(rng) if seed % 10 == 1 else random_topology(rng)
+    add_overridden_keys(rng, topology)
+    return topology
 
 
 class Outcome(NamedTuple):
