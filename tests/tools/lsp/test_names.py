@@ -83,6 +83,8 @@ def check_looked_up(monkeypatch: pytest.MonkeyPatch, text: str, file: str) -> No
         is_expanded = loaded.topology is not None and loaded.topology.is_expanded
         models = {id(document.model) for document in loaded.checked}
         for name, place, resolver in found:
+            if place.path[:1] == ("alternatives",):
+                continue  # A product has added these standbys to a link with a `kind`, and no file has their names.
             if {id(document.model) for document in resolver._context.documents} == models:
                 at, span, _ = loaded.locate_entry(place)
                 assert (name, at, span) in known or (is_expanded and is_selected(name, at, span, known)), (name, place)
