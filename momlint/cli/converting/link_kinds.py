@@ -102,7 +102,7 @@ def _designed_links(entries: Sequence[_Entry]) -> Iterator[DesignedLink]:
 
 def _are_alike(configured: Network, designed: Network) -> bool:
     """Return whether two networks have the same links, and the same split-horizon groups at each broker."""
-    connections: list[dict[object, str | None]] = []
+    connections: list[dict[tuple[object, ...], str | None]] = []
     for network in (configured, designed):
         by_behaviour = {_behaviour(link): link.route.connection for link in network.all_links()}
         if len(by_behaviour) < sum(map(len, network.links.values())):

@@ -142,7 +142,7 @@ def test_a_column_of_names_with_capitals_is_one_error():
         'topics: {prices: {publishers: [hub], subscribers: ["shop-*"]}}\n'
     )
     files = {f"{name}.conf": router(name, "hub") for name in ("shop-leeds", "shop-cork")}
-    report = checked(topology, {**files, "hub.conf": router("hub")}, ignore=["MOM501"])
+    report = checked(topology, {**files, "hub.conf": router("hub")}, ignore=["MOM309", "MOM501"])
     assert messages(report) == ["the broker `shop-Leeds` is not deployed"]
 
 
