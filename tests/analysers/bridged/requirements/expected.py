@@ -54,7 +54,7 @@ def code_of(violation: Violation, scenario: Scenario, stage: Stage) -> str | Non
         return "MOM502"
     if violation.fault == "undelivered" and scenario.failed:
         return None if scenario.is_exempt(violation.source, violation.destination) else "MOM803"
-    if stage == "standby" and violation.fault != "loop":
+    if stage == "standby" and violation.fault not in ("loop", "forbidden"):
         return None
     return CODES[violation.fault]
 
@@ -113,7 +113,7 @@ def expected_of(deployment: Deployment) -> Expected:
             for loop in (violation for violation in violations if violation.fault == "loop"):
                 looping.update(filter(None, scenario.walk(loop.source, loop.topic).connections))
             for found in violations:
-                if found.key and (code := code_of(found, scenario, stage)):
+                if found.key and stage != "standby" and (code := code_of(found, scenario, stage)):
                     expected.violated.setdefault(found.key, set()).add(code)
             codes = {code_of(found, scenario, stage) for found in violations if _route(found) not in broken}
             # If a colour has the same failures, its MOM803 covers the routes that are still connected.

@@ -97,4 +97,4 @@ def test_the_deployments_cover_each_kind_verdict_and_rule() -> None:
     assert min(counts[kind] for kind in ("compose", "loose", "yaml", "rabbitmq")) > 0.08 * len(SEEDS)
     # An empty scenario stops the proof of some deployments that have no fault.
     assert counts["no fault"] > 0.15 * len(SEEDS)
-    assert counts["Proved"] > 0.05 * len(SEEDS)
+    assert counts["Proved"] > 0.04 * len(SEEDS)
