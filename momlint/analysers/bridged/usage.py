@@ -54,7 +54,7 @@ class FilterUsage:
         senders = [spot for spot in steps if self._is_published_at(topic_class, spot)]
         reached = dict.fromkeys(senders)
         for sender in senders:
-            for step in steps[sender]:
+            for step in (*steps[sender], *topic_class.unasked.get(sender, ())):
                 spot = relay.arcs[step.arc].head, step.topic
                 if spot in steps and spot not in reached:
                     reached[spot] = None

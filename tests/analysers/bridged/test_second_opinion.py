@@ -95,7 +95,7 @@ NAMED = {
     "twins": (IN_A_COLOUR, (Pruner, "twins", all_twins)),
     "affected brokers": (IN_A_COLOUR, (Pruner, "affected", lambda *_: set())),
     "samples": (IN_A_COLOUR, (Sampler, "_samples", lambda *_, **__: ())),
-    "outlines": (LEAKING, (Outlines, "of", lambda *_: Outline(0, ()))),
+    "outlines": (LEAKING, (Outlines, "of", lambda *_: Outline(0, (), ()))),
     "outlines in failures": (
         FLEET + ANY_LINK.replace("links: 1", "links: 2"),
         (screening.Screening, "tasks", lambda *_: []),
