@@ -139,7 +139,7 @@ def compare(path: Path, seen: Counter[str]) -> None:
     assert is_loop_free == ("MOM801" not in errors)
     assert not is_loop_free or is_single == ("MOM804" not in codes)
     failed = {claim.arrives for claim, holds in zip(export.claims, claims, strict=True) if not holds}
-    assert (False in failed) == ("MOM819" in codes)
+    assert (False in failed) == ("MOM819" in errors)
     # The encodings omit the parts of a publication whose loss is only a warning.
     assert (True in failed) == bool(errors & {"MOM803", "MOM602"})
     seen["compared"] += 1

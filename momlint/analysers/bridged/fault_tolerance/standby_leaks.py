@@ -28,6 +28,8 @@ def standby_leaks(outcomes: Outcomes, requirements: Sequence[Requirement], ledge
     """Yield MOM819 for the requirements that have no such finding yet. Raises `TooLarge` or `ReplayError`."""
     relay, forbidding = outcomes.relay, []
     for requirement in requirements:
+        if requirement.topic.name in outcomes.limits.overdue:
+            continue  # It is already undecided, and would use up the time of the others.
         readers = tuple(reader for reader in requirement.readers if reader.hop.readable is not None)
         if (requirement.never or readers) and not ledger.violates(requirement.topic.name, "MOM819"):
             forbidding.append(requirement._replace(subscribers=(), readers=readers))
