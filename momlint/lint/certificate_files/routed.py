@@ -19,7 +19,6 @@ from momlint.analysers.routed.certificate.form import (
     is_legacy,
     read,
 )
-from momlint.analysers.routed.competition import audiences
 from momlint.base.access import Access, read_regular
 from momlint.base.errors import UsageError
 from momlint.model.facts.forwarding import FORWARDING
@@ -92,6 +91,8 @@ def _uncovered(loaded: LoadedTopology, *, hubs_only: bool) -> list[str]:
 def _needs_multicast(topology: Topology) -> bool:
     if topology.product is None or FORWARDING[topology.product].multicasts:
         return False
+    from momlint.analysers.routed.competition import audiences
+
     return any(audiences(topology))
 
 
