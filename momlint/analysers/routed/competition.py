@@ -170,7 +170,7 @@ class Routers:
         forks = self._forks.in_normal_operation(publishers, subscribers, causes.has)
         if not forks:
             certainty, forks = Certainty.OTHER_PATH, self._forks.on_other_paths(publishers, subscribers, causes.has)
-        settings = sorted({setting for fork in forks if (setting := causes.of(fork))})
+        settings = sorted(set(filter(None, map(causes.of, forks))))
         if not settings:
             return None
         if known := [setting for setting in settings if setting.rule.copies is False]:

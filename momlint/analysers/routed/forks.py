@@ -154,7 +154,9 @@ class Forks:
         """Number the connected parts into which the other hubs fall without one."""
         if hub not in self._parts:
             others = self._core.keys() - {hub}
-            pairs = [(tail, head) for tail in others for head in self._core[tail] if head != hub]
+            pairs: list[tuple[int, int]] = []
+            for tail in others:
+                pairs += ((tail, head) for head in self._core[tail] if head != hub)
             parts = enumerate(connected(others, pairs))
             self._parts[hub] = {member: number for number, members in parts for member in members}
         return self._parts[hub]

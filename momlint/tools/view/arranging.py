@@ -182,7 +182,10 @@ class Arrangement:
 
     def _site_frames(self, layout: DiagramLayout) -> tuple[list[DrawnZone], bool]:
         """Return the frames of the sites and teams, and whether each caption has a place that no link crosses."""
-        pieces = [piece for path in layout.paths for piece in pieces_of(path)] if self._sites and layout.frames else []
+        pieces: list[Piece] = []
+        if self._sites and layout.frames:
+            for path in layout.paths:
+                pieces += pieces_of(path)
         frames, is_legible = [], True
         named = [*self._sites.items(), *(("", boxes) for boxes in self._teams)]
         for (site, boxes), area in zip(named, layout.frames, strict=False):

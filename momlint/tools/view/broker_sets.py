@@ -123,7 +123,11 @@ def _add_with_ranges(picture: Picture, brokers: BrokerSet, parts: Mapping[str, C
 def _alike(picture: Picture, families: Collection[Sequence[int]]) -> list[list[list[int]]]:
     """Divide each family into the classes of brokers that are alike."""
     # A link to any member of a cluster counts as one to its first.
-    leaders = {member: team[0] for team in picture.teams for member in team if _is_member(picture, member)}
+    leaders: dict[int, int] = {}
+    for team in picture.teams:
+        for member in team:
+            if _is_member(picture, member):
+                leaders[member] = team[0]
     family_of = {member: number for number, family in enumerate(families) for member in family}
     traits: dict[int, set[Hashable]] = {member: set() for member in family_of}
     for link in picture.links:

@@ -199,7 +199,9 @@ def _breaks(failure: DrawnScenario, way: DrawnPath) -> bool:
 def _with_links_in_use(case: FindingCase, finding: Finding, index: Index, failure: DrawnScenario) -> FindingCase:
     """Add the standby links on a path and at its ends, and the uplink that each end keeps."""
     picture = index.picture
-    taken = [link for way in case.ways for link in way.cables if link >= 0 and link not in failure.links]
+    taken: list[int] = []
+    for way in case.ways:
+        taken += (link for link in way.cables if link >= 0 and link not in failure.links)
     used = {link for link in taken if picture.links[link].kind == "standby"}
     if finding.witness in picture.lost_messages:
         used.update(picture.lost_messages[finding.witness].standbys)

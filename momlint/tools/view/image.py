@@ -34,9 +34,12 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     case = _chosen_case(picture, state or 0, way) if finding is None else case_of(finding, Index(picture))
     failure = failure_of(picture, case)
     sheet = _sheet_for(picture, case, failure)
-    # The message does not complete a refused last hop.
-    stops = {stop for path in case.ways for stop in path.stops[: -1 if path.refused else None]}
-    cables = {link for path in case.ways for link in path.cables[: -1 if path.refused else None]}
+    stops: set[int] = set()
+    cables: set[int] = set()
+    for path in case.ways:
+        end = -1 if path.refused else None  # The message does not complete a refused last hop.
+        stops.update(path.stops[:end])
+        cables.update(path.cables[:end])
     faulty_links, faulty_brokers = faults_in(picture, case.state or 0)
     if finding is not None and case.ways:
         faulty_links = {link for path in case.ways for link in path.cables}.difference(failure.links)

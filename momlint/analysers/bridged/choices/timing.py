@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property, partial
-from itertools import product
+from itertools import chain, product
 from math import prod
 
 from momlint.analysers.bridged.choices.certainty import Certainty, meets_fork
@@ -97,7 +97,7 @@ class RouteTimes:
         Each broker picks once, which is exact only while a broker with a fork forwards one copy at most.
         """
         relay, orders = self._relay, self._arrivals.orders_from(origin)
-        steps = [step for outgoing in self._topic_class.steps.values() for step in outgoing] if self.has_fork else []
+        steps = [*chain.from_iterable(self._topic_class.steps.values())] if self.has_fork else []
         if any(step.unless for step in steps):
             raise TooLarge  # `once` makes a further link depend on a pick.
         forking = {relay.arcs[step.arc].tail for step in steps if step.arc in relay.forks.of_arc}

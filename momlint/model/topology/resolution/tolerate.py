@@ -159,7 +159,9 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
     """Report MOM102 for ``among`` and ``sites`` in a topology whose checks cannot apply them."""
     if topology.tolerate is None:
         return
-    for key in [key for key in ("among", "sites") if key in topology.tolerate.key_places]:
+    for key in ("among", "sites"):
+        if key not in topology.tolerate.key_places:
+            continue
         help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
         if "sites" in context.section_places:
             message = phrase("tolerate-key-unsupported", key=key, what="a topology with a `sites` section")
