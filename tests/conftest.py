@@ -33,7 +33,8 @@ os.environ["MOMLINT_NO_CACHE"] = "1"
 # The speed of the machine must not decide where a test's work runs. Tests of the workers set this themselves.
 spreading.SPREAD_SECONDS = float("inf")
 
-settings.register_profile("momlint", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+# Only a run of all tests looks for new examples. The others repeat a sample, so that a commit has one result.
+settings.register_profile("momlint", deadline=None, derandomize=not ALL, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("momlint")
 
 

@@ -57,6 +57,8 @@ def test_all_model_variants_agree(case: Case, seed: int) -> None:
     looping: set[int] = set()
     for c in range(overlay.colours):
         for s, d in pairs:
+            if {s, d} & oracle.failed_brokers[c]:
+                continue  # No message is required between brokers of which one has failed.
             walk, end = oracle.walk(c, s, d)
             if end == "looped" and walk[-1] != walk[-2]:
                 looping |= set(walk[walk.index(walk[-1]) :])
