@@ -16,7 +16,7 @@ from typing import BinaryIO
 from momlint.base.globs import matches_name
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import keep_content, kept_content, once_per_run, real_path
-from momlint.base.snapshots import through_snapshot
+from momlint.base.snapshots import absolute_path, through_snapshot
 from momlint.base.tracing import StepTrace
 
 #: The default size limit of one file, in MB (10⁶ bytes). A parsed file needs many times its size in memory.
@@ -147,7 +147,7 @@ def _is_system(path: str) -> bool:
 
 def configured_folder(file: str) -> str | None:
     """Return the folder of the configuration that applies to `file`, or None if there is none."""
-    folder = os.path.dirname(os.path.abspath(file))
+    folder = os.path.dirname(absolute_path(file))
     while True:
         for name in CONFIGURATIONS:
             path = os.path.join(folder, name)
@@ -162,7 +162,7 @@ def configured_folder(file: str) -> str | None:
 @once_per_run
 def work_tree_of(folder: str) -> str | None:
     """Return the absolute path of the Git work tree that contains a folder, or None."""
-    top = os.path.abspath(folder)
+    top = absolute_path(folder)
     while not os.path.lexists(os.path.join(top, ".git")):
         top, name = os.path.split(top)
         if not name:
@@ -227,7 +227,7 @@ class Access:
 
     def root_for(self, file: str) -> str:
         """Return the root folder as it is spelt in the path of `file`, which may contain symbolic links."""
-        folder = os.path.dirname(os.path.abspath(file))
+        folder = os.path.dirname(absolute_path(file))
         input_root = None
         while (real := real_path(folder)) != self._root:
             if input_root is None and real in self._input_roots:

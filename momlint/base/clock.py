@@ -43,24 +43,12 @@ class OutOfTime(BaseException):
 
 
 class _ThreadAccount(threading.local):
-    """The CPU seconds that a thread has spent `off_the_clock`, and the number of its time limits that have expired."""
+    """The CPU seconds that a thread has spent `off_the_clock`."""
 
     uncounted = 0.0
-    expired = 0
 
 
 _ACCOUNT = _ThreadAccount()
-
-
-def note_expired_limit() -> None:
-    """Record that a time limit has expired. Another machine may finish the work, so the result is not repeatable."""
-    _ACCOUNT.expired += 1
-    note_unrepeatable()
-
-
-def expired_limits() -> int:
-    """Return how many time limits have expired in the calling thread."""
-    return _ACCOUNT.expired
 
 
 def cpu_seconds() -> float:
@@ -221,7 +209,7 @@ def limited(seconds: float, action: Callable[[], T]) -> T | None:
     except OutOfTime as end:
         # The alarm may have fired inside `stop`.
         clock.stop()
-        note_expired_limit()
+        note_unrepeatable()  # Another machine may finish the work.
         if end.clock is not clock:
             raise
         return None

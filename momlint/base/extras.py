@@ -12,7 +12,7 @@ EXTRAS: Final = {
     "parquet": ("pyarrow>=15",),
     "lsp": ("pygls>=2.0",),
     "simulation": ("matplotlib>=3.8", "simpy>=4.1"),
-    "spark": ("pyarrow>=15", "pyspark[connect]>=4.0", "pandas>=2.2,<3"),
+    "spark": ("pyarrow>=15", "pyspark[connect]>=4.0", "pandas>=2.2"),
     "studio": ("starlette>=0.37", "uvicorn>=0.23"),
 }
 

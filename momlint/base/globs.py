@@ -12,6 +12,7 @@ from collections.abc import Collection
 from functools import lru_cache
 
 from momlint.base.name_patterns import NamePattern
+from momlint.base.snapshots import absolute_path
 
 _HERE = re.compile(r"^(\./)+")
 #: One wildcard, character class or character. `**/[!a]*.c` has the tokens `**/`, `[!a]`, `*`, `.` and `c`.
@@ -25,7 +26,7 @@ def matches(pattern: str, file: str, base: str) -> bool:
     `base`. Any other pattern matches a name at any depth. `file` may be relative to the working directory.
     """
     try:
-        relative = os.path.relpath(file, base)
+        relative = os.path.relpath(absolute_path(file), absolute_path(base))
     except ValueError:  # another drive on Windows: nothing there belongs to `base`
         return False
     path = relative.replace(os.sep, "/")

@@ -1,10 +1,12 @@
 """Records what one machine reads from its file system, so that another machine can read the same.
 
-A snapshot holds contents, real paths, the matches of patterns, and errors. Any other query goes to the disk.
+A snapshot holds the working folder, contents, real paths, the matches of patterns, and errors.
+Any other query goes to the disk.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -22,6 +24,7 @@ class Snapshot:
     received: Snapshot | None = None
 
     def __init__(self) -> None:
+        self.folder = os.getcwd()
         self.answers: dict[Hashable, Any] = {}
         self.size = 0
 
@@ -58,3 +61,8 @@ def through_snapshot(query: Hashable, ask_disk: Callable[[], T]) -> T:
         raise
     snapshot.add(query, answer)
     return answer
+
+
+def absolute_path(path: str | os.PathLike[str]) -> str:
+    """Like `os.path.abspath`, but start at the folder of a received snapshot, which this machine may lack."""
+    return os.path.abspath(path if Snapshot.received is None else os.path.join(Snapshot.received.folder, path))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from momlint.base.clock import cpu_seconds, note_expired_limit
+from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import phrase
+from momlint.base.recording import note_unrepeatable
 
 #: A fixed random seed makes solver runs reproducible.
 SEED = 1
@@ -65,7 +66,7 @@ class SolverLimits:
 
     def timed_out(self) -> GaveUp:
         """Return the error for an exceeded time limit."""
-        note_expired_limit()
+        note_unrepeatable()
         return GaveUp(phrase("solver-timeout", seconds=self.seconds))
 
     def exhausted(self) -> GaveUp:

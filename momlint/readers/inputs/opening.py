@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
@@ -96,7 +95,7 @@ def open_bytes(
     """
     settings = settings or Workspace()
     workspace = _workspace(file, access, settings.variables)
-    contents = {**access.contents, os.path.realpath(file): data}
+    contents = {**access.contents, access.identity(file): data}
     # `workspace` reads the files that this file names. `searching` has the run's options, to find a `deployment`.
     searching = settings._replace(root=settings.root or workspace.root, max_bytes=access.most, contents=contents)
     kind = classify(file, data)

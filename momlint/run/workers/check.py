@@ -12,19 +12,17 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import counted
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
-from momlint.readers.inputs.model import Deployment, Unit, Workspace, first_file
+from momlint.readers.inputs.model import Deployment, Unit, Workspace
 from momlint.readers.inputs.reading.outlines import READ_STAGE, BrokerOutline
 from momlint.run.workers.divided import check_divided
 from momlint.run.workers.expected import FEW, expected_seconds, reading_seconds, size_of_unit
 from momlint.run.workers.files import CheckBytes, CheckFiles, without_unused_sources
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
-from momlint.run.workers.journal import Journal
+from momlint.run.workers.lead import StartCheck
 from momlint.run.workers.reading import read_files
 from momlint.run.workers.serial import Serial
 from momlint.run.workers.shards import FROM
-from momlint.run.workers.work import JobInputs, new_key
 
 if TYPE_CHECKING:
     from momlint.findings import Report
@@ -32,8 +30,7 @@ if TYPE_CHECKING:
 
 #: A file is split into parts if it needs this many CPU seconds and more than all other files together.
 LARGE = 5.0
-#: A bridged topology may also be split if it has this share of all input bytes, because its size does not show how
-#: many topic patterns it has.
+#: A file may also be split if it has this share of all input bytes, because its size does not show its cost.
 _DOMINANT = 0.8
 
 
@@ -66,35 +63,20 @@ def check_units(
     """Check work units with `runner` and return the same report as a serial check.
 
     A file that needs at least `large` CPU seconds is checked by itself, and its queries of at least `least` CPU seconds
-    are distributed. `limits` applies to standard input, and files use the runner's limits. `fetch` reads remote
-    recovery tables, and `finish` builds the report. With `is_eager`, the `FEW` largest units are divided however small
-    they are. `note` is told if a division ends early.
+    are distributed. `limits` applies to standard input and to a lead on this machine; other work has the runner's
+    limits. `fetch` reads remote recovery tables, and `finish` builds the report. With `is_eager`, the `FEW` largest
+    units are divided however small they are. `note` is told if a division starts again.
     """
     is_serial = isinstance(runner, Serial)
     staged = {} if is_serial else _staged(paths, options, runner, 0.0 if is_eager else least)
     excerpts = {key: excerpt for of_file in staged.values() for key, excerpt in of_file.items()}
-    # An estimate parses a few files once more, and `is_eager` divides those whatever their cost.
-    seconds = expected_seconds(paths, options.engine, limits, inspect=not (staged or is_serial or is_eager))
+    dominant = None if is_serial else _dominant(paths)
+    # An estimate parses a few files once more, so omit it if their cost decides nothing.
+    is_decided = bool(staged) or is_serial or is_eager or dominant is not None
+    seconds = expected_seconds(paths, options.engine, limits, inspect=not is_decided)
     read_once = None if read_stdin is None else cache(read_stdin)
-    dominant = None if is_serial else _dominant(paths, options)
     divided = _largest(paths) if is_eager else []
     results: dict[int, FileResult] = {}
-
-    def check_large(path: Unit, reading: float, tables: Tables | None) -> FileResult:
-        # Each further worker must read a deployment before it can help, so a query must take longer than that.
-        threshold = max(least, reading) if least and not isinstance(path, str) else least
-        is_large_deployment = not isinstance(path, str) and reading >= large
-        journal = Journal(
-            new_key(), JobInputs([path], options), threshold, is_eager and not is_large_deployment, tables
-        )
-        end = check_divided(journal, runner)
-        if end.undivided:
-            note(
-                f"{first_file(path)}: one worker ran the last {counted(end.undivided, 'stage')} alone, because a time "
-                "limit expired or the workers differ; raise `--timeout`, and give all workers the same packages"
-            )
-        assert end.result is not None
-        return end.result
 
     def check(indices: Iterable[int], tables: Tables | None) -> None:
         batched: list[int] = []
@@ -108,7 +90,8 @@ def check_units(
             elif is_serial or (isinstance(path, str) and path in staged):
                 batched.append(index)
             elif index in (dominant, *divided) or (seconds[index] >= large and seconds[index] > sum(seconds) / 2):
-                results[index] = check_large(path, seconds[index], tables)
+                start = StartCheck(path, options, runner.workers, least, is_eager, tables)
+                results[index] = check_divided(start, runner, limits or ShardLimits(), note)
             else:
                 batched.append(index)
         if batched:
@@ -155,16 +138,12 @@ def _largest(units: Sequence[Unit]) -> list[int]:
     return sorted((index for index, size in enumerate(sizes) if size), key=sizes.__getitem__)[-FEW:]
 
 
-def _dominant(units: Sequence[Unit], options: Options) -> int | None:
-    """Return the index of the unit that holds most of the input, if it may be bridged."""
+def _dominant(units: Sequence[Unit]) -> int | None:
+    """Return the index of the unit that holds most of the input."""
     sizes = [*map(size_of_unit, units)]
     if not sizes or max(sizes) <= _DOMINANT * sum(sizes):
         return None
-    index = sizes.index(max(sizes))
-    unit = units[index]
-    if isinstance(unit, str) and not _mentions(unit, options, b"relay", b"product", b"config", b"include"):
-        return None
-    return index
+    return sizes.index(max(sizes))
 
 
 def _mentions(file: str, options: Options, *keys: bytes) -> bool:

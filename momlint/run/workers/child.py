@@ -43,24 +43,15 @@ def main() -> None:
 
     import momlint.lint  # noqa: F401  import before the first unit's deadline starts
 
-    folder = os.environ.get(FOLDER)
-    if folder:
-        _enter(folder)
+    # A worker on another machine may lack the driver's folder. Its jobs then bring a snapshot.
+    with contextlib.suppress(OSError):
+        os.chdir(os.environ.get(FOLDER) or os.curdir)
     if os.getppid() != parent:  # the parent exited before `_die_with_parent` took effect
         os._exit(1)
     tasks: queue.SimpleQueue[Any] = queue.SimpleQueue()
     threading.Thread(target=_listen, args=(frames, tasks), daemon=True).start()
     write_frame(out, ("ready",))
     _serve(_GuardedTasks(tasks, out), out)
-
-
-def _enter(folder: str) -> None:
-    """Make relative paths start at the driver's working folder, even if this machine does not have it."""
-    try:
-        os.chdir(folder)
-    except OSError:
-        # The files come from a snapshot, but settings such as `per-file-ignores` still compare absolute paths.
-        os.getcwd = lambda: folder
 
 
 def _take_standard_input() -> IO[bytes]:
@@ -98,7 +89,9 @@ class _GuardedTasks:
         while not self.units:
             match self._frames.get():
                 case ("work", work, snapshot):
-                    self._work, Snapshot.received = work, snapshot
+                    self._work = work
+                    if work.reads_files:  # A lead keeps its snapshot while it waits.
+                        Snapshot.received = snapshot
                 case ("run", units):
                     self.units += units
         assert self._work is not None

@@ -1,129 +1,72 @@
-"""Divide the check of one topology or deployment among workers. The driver only keeps its `Journal`.
+"""Divide the check of one topology or deployment among workers. The driver only passes data on.
 
-Two jobs alternate until the check ends:
+One process, the *lead*, runs the check and builds the network (see `lead`). Three jobs make up the protocol:
 
-1. `AdvanceCheck`: one worker runs the check up to the next query that is worth dividing, and describes it as a `Stage`.
-2. `RunShares`: each worker runs the check up to the same query, and answers its shares of it.
+1. `StartCheck` starts the lead. It runs until a query is worth dividing, and returns that job as a `Stage`.
+2. `RunShares` lets any worker load the job and answer some of its units.
+3. `ResumeCheck` takes the results to the lead, which returns the next stage or the findings.
 
-A task holds the journal and the numbers of its shares, so any worker can run any task. A worker keeps its check
-suspended between tasks, and therefore builds the network once (see `replica`).
+Spark cannot send a task to a chosen process. `ResumeCheck` therefore has a task for each worker, and only the lead
+answers. A lost lead starts again.
 """
 
 from __future__ import annotations
 
-import gc
-from dataclasses import dataclass, replace
-from typing import Any, ClassVar, TypeVar
+import os
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
 
-from momlint.lint import undecided_file
+from momlint.lint import FileResult
 from momlint.readers.inputs.model import first_file
-from momlint.run.workers.frames import packed
-from momlint.run.workers.journal import Advance, Journal, ShareResult, Stage
+from momlint.run.workers.guard import ChildSupervisor, ShardLimits
+from momlint.run.workers.lead import LeadJob, LeadReply, ResumeCheck, RunShares, StartCheck
 from momlint.run.workers.shards import TARGET
-from momlint.run.workers.work import JobInputs, Runner, Task, TaskQueue, UnitFault, Work
+from momlint.run.workers.work import Runner
 
-R = TypeVar("R")
-
-
-def check_divided(journal: Journal, runner: Runner) -> Advance:
-    """Run all stages of a check, and return the last `Advance`, which has the result."""
-    while True:
-        journal = replace(journal, workers=runner.workers)
-        (advance,) = runner.run(AdvanceCheck(journal), [TARGET])
-        if advance.stage is None:
-            return advance
-        journal = replace(journal, stages=(*journal.stages, advance.stage))
-        results = tuple(runner.run(RunShares(journal), advance.stage.seconds))
-        journal = replace(journal, results=(*journal.results, results))
+#: The number of leads that start on Spark. If all are lost, the next one runs on the driver's machine.
+_REMOTE_LEADS = 2
+#: The numbers of tasks for each worker with which successive stages look for the lead.
+_TASKS_PER_WORKER = (1, 3, 9)
 
 
-@dataclass(frozen=True)
-class _Step(Work[R]):
-    """A job that continues the check of a `journal`."""
-
-    journal: Journal
-
-    @property
-    def inputs(self) -> JobInputs:
-        """Return the topology or deployment."""
-        return self.journal.inputs
-
-    def serve(self, unit: int, tasks: TaskQueue) -> None:
-        """Run this task, and the later ones for as long as they continue the same check."""
-        gc.collect()  # Free the network of an earlier check.
-        self._serve(tasks)
-
-    def _serve(self, tasks: TaskQueue) -> None:
-        from momlint.run.workers.replica import Replica  # The driver needs no analyser.
-
-        Replica(self.journal, tasks, _journal_of).serve()
-
-    def run(self, unit: int) -> R:
-        """Run one unit from the start of the check."""
-        tasks = _SingleTask(Task(self, unit))
-        self._serve(tasks)
-        result: R = tasks.result
-        return result
+def check_divided(start: StartCheck, runner: Runner, limits: ShardLimits, note: Callable[[str], None]) -> FileResult:
+    """Run all stages of a check. `limits` applies to a lead on this machine, and `note` is told of a lost one."""
+    file = first_file(start.path)
+    if runner.is_remote:
+        for _ in range(_REMOTE_LEADS):
+            if (result := _run_stages(start, runner, partial(_ask_remote_lead, runner))) is not None:
+                return result
+            note(f"{file}: Spark has lost the process that holds the network, so the check starts again")
+        note(f"{file}: this machine now builds the network, and Spark still checks the shards")
+    with ChildSupervisor(limits, os.getcwd()) as guard:
+        result = _run_stages(start, runner, partial(_ask_local_lead, guard))
+    assert result is not None, "a supervisor reports the end of its child as a result"
+    return result
 
 
-def _journal_of(work: Work[Any]) -> Journal | None:
-    return work.journal if isinstance(work, _Step) else None
+def _run_stages(start: StartCheck, runner: Runner, ask_lead: Callable[[LeadJob], LeadReply]) -> FileResult | None:
+    """Return the result of one lead, or None if it is lost."""
+    reply = ask_lead(start)
+    while (stage := reply.stage) is not None:
+        results = tuple(runner.run(RunShares(stage), stage.seconds))
+        reply = ask_lead(ResumeCheck(start.path, start.options, runner.workers, stage.key, results))
+    return reply.result
 
 
-class AdvanceCheck(_Step[Advance]):
-    """Continues a check from the results of its last stage to the next stage, or to its end."""
-
-    result_type: ClassVar[type[Any]] = Advance
-    sharded_by: ClassVar[str] = "topology"
-
-    @property
-    def units(self) -> int:
-        """Return 1, because one worker chooses the next stage for all."""
-        return 1
-
-    def undecided(self, unit: int, fault: UnitFault) -> Advance:
-        """Report the fault as MOM901 on the first file."""
-        (path,), options = self.inputs
-        return Advance(result=undecided_file(first_file(path), fault.reason, fault.help, options))
+def _ask_local_lead(guard: ChildSupervisor, job: LeadJob) -> LeadReply:
+    ((_, reply),) = guard.run(job, [0])
+    return reply
 
 
-class RunShares(_Step[ShareResult]):
-    """Runs the units of the last stage of a check."""
-
-    result_type: ClassVar[type[Any]] = ShareResult
-
-    @property
-    def stage(self) -> Stage:
-        """Return the stage."""
-        return self.journal.stages[-1]
-
-    @property
-    def sharded_by(self) -> str:  # type: ignore[override]
-        """Return what divides the stage."""
-        return self.stage.sharded_by
-
-    @property
-    def units(self) -> int:
-        """Return the number of shares."""
-        return len(self.stage.seconds)
-
-    def undecided(self, unit: int, fault: UnitFault) -> ShareResult:
-        """Return the fault, which the stage's own job converts."""
-        return ShareResult(packed(fault))
-
-
-@dataclass(slots=True)
-class _SingleTask:
-    """A `TaskQueue` that ends after one task."""
-
-    task: Task | None
-    result: Any = None
-
-    def current(self) -> Task | None:
-        return self.task
-
-    def finish(self, result: object) -> None:
-        self.task, self.result = None, result
-
-    def restart_deadline(self) -> None:
-        """Do nothing, because no supervisor watches this process."""
+def _ask_remote_lead(runner: Runner, job: LeadJob) -> LeadReply:
+    """Return the lead's reply, or an empty one if no task has reached it."""
+    if not isinstance(job, ResumeCheck):
+        (reply,) = runner.run(job, [TARGET])
+        return reply
+    for tasks_per_worker in _TASKS_PER_WORKER:
+        tasks = tasks_per_worker * runner.workers
+        for reply in runner.run(replace(job, tasks=tasks), [TARGET] * tasks):
+            if reply != LeadReply():
+                return reply
+    return LeadReply()

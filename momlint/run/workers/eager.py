@@ -17,9 +17,9 @@ FIRST_QUERIES = 2
 class EagerParts:
     """Has the methods of `Parts`. Each distributes its first queries, and then those of `least` CPU seconds or more."""
 
-    def __init__(self, runner: Runner, least: float, agreed: Callable[[float], float]) -> None:
-        self._every = Parts(runner, 0.0, colour_parts=2, agreed=agreed)
-        self._large = Parts(runner, least, agreed=agreed)
+    def __init__(self, runner: Runner, least: float) -> None:
+        self._every = Parts(runner, 0.0, colour_parts=2)
+        self._large = Parts(runner, least)
         self._distributed: Counter[str] = Counter()
 
     def __getattr__(self, kind: str) -> Callable[..., Any]:

@@ -91,6 +91,11 @@ class ChildSupervisor:
     ) -> None:
         self.close()
 
+    @property
+    def has_child(self) -> bool:
+        """Return whether a child has started, and has not been killed since."""
+        return self._child is not None
+
     def close(self) -> None:
         """Kill the child. Any thread may call this method; an active `run` then raises `InternalError`."""
         with self._lock:
@@ -129,8 +134,8 @@ class ChildSupervisor:
                 raise
             if fault is not None:
                 self._kill_child()
-                # Give up on the unit if it timed out or had the child to itself. Otherwise retry it in a new child.
-                if process.served == 0 or fault.kind == "deadline":
+                # Retry the unit in a new child, unless it timed out, had the child to itself or needs its state.
+                if process.served == 0 or fault.kind == "deadline" or work.process == "waiting lead":
                     unit = pending.pop(0)
                     yield unit, work.undecided(unit, fault)
 
@@ -185,7 +190,7 @@ class _Child:
         # Pass on this process's import path, because momlint may come from an archive.
         path = os.pathsep.join(os.path.abspath(entry or ".") for entry in sys.path)
         environment = {**os.environ, **_SINGLE_THREADED, "PYTHONPATH": path, child.MEMORY: str(limits.memory)}
-        # All workers of a divided check must list the members of a set in the same order.
+        # A job and its results may refer to the members of a set by position.
         environment["PYTHONHASHSEED"] = "0"
         if folder is not None:
             environment[child.FOLDER] = folder

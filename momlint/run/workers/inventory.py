@@ -280,6 +280,9 @@ def _add_bridged(tables: FileTables, file: str, opened: Opened, loaded: LoadedTo
 
 # Writing with Spark
 
+#: The columns that the driver needs of each unit.
+_OUTCOME = ("unit", "failure", "wanted")
+
 
 def check_output(output: str, force: bool) -> None:
     """Raise `UsageError` if the output would overwrite local files. Spark checks remote folders itself."""
@@ -316,13 +319,17 @@ def write_inventory(
 
 
 class SparkInventory:
-    """Checks units on Spark, and caches their rows on the workers' disks. `failures` describes unreadable files."""
+    """Checks units on Spark, and caches their rows on the workers' disks. `failures` describes unreadable files.
+
+    Some services refuse to cache. The rows then pass through the driver, so that each unit is still checked once.
+    """
 
     def __init__(self, runner: OnSpark, paths: Sequence[Unit], options: Options) -> None:
         self.failures: list[str] = []
         self.shards = 0
         self._runner = runner
         self._frames: list[DataFrame] = []
+        self._cached: list[DataFrame] = []
         waiting = self._take(TakeInventory(tuple(paths), options, {}))
         # Workers cannot read remote recovery tables. Fetch them here, and run the waiting units again.
         if waiting:
@@ -339,28 +346,43 @@ class SparkInventory:
 
     def release(self) -> None:
         """Remove the cached rows."""
-        for frame in self._frames:
+        for frame in self._cached:
             self._runner.watched(frame.unpersist, 1)
 
     def _take(self, work: TakeInventory) -> dict[Unit, list[str]]:
         """Run `work`, and return the URLs of the remote tables that each unit waits for."""
-        from pyspark import StorageLevel
-
         from momlint.run.workers.worker import SHARD_RUN
 
-        shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], self._runner.workers)
+        runner = self._runner
+        shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], runner.workers)
         self.shards += len(shards)
-        sources = self._runner.sources(work)
-
-        def outcomes() -> DataFrame:
-            frame: DataFrame = self._runner.frame(work, shards, sources).persist(StorageLevel.DISK_ONLY)
-            self._frames.append(frame)
-            return frame.select("unit", "failure", "wanted", SHARD_RUN)
+        sources = runner.sources(work)
+        frame: DataFrame = runner.watched(lambda: runner.frame(work, shards, sources), 1)
+        rows = frame.drop(SHARD_RUN)
+        if runner.watched(lambda: _tries_to_cache(frame), 1):
+            self._cached.append(frame)
+            outcomes = runner.collect(lambda: frame.select(*_OUTCOME, SHARD_RUN), len(shards))
+        else:
+            outcomes = runner.collect(lambda: frame, len(shards))
+            rows = runner.watched(lambda: runner.session.spark.createDataFrame(outcomes), 1)
+        self._frames.append(rows)
 
         waiting = {}
-        for row in self._runner.collect(outcomes, len(shards)).sort_by("unit").to_pylist():
+        for row in outcomes.select(_OUTCOME).sort_by("unit").to_pylist():
             if row["failure"] is not None:
                 self.failures.append(row["failure"])
             if row["wanted"]:
                 waiting[work.paths[row["unit"]]] = row["wanted"]
         return waiting
+
+
+def _tries_to_cache(frame: DataFrame) -> bool:
+    """Ask Spark to keep the rows of a frame on the workers' disks, and return whether it agrees."""
+    from pyspark import StorageLevel
+    from pyspark.errors import PySparkException
+
+    try:
+        frame.persist(StorageLevel.DISK_ONLY)
+    except PySparkException:  # Any other fault of the session also fails the job that follows.
+        return False
+    return True

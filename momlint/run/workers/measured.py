@@ -30,6 +30,8 @@ class Measured:
     `note` receives the reason for the move, or for its absence. Use the runner as a context manager.
     """
 
+    is_remote = False
+
     def __init__(self, pool: Processes, spark: Callable[[], OnSpark], note: Callable[[str], None]) -> None:
         self.workers = pool.workers
         self._pool = pool

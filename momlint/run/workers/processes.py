@@ -22,6 +22,7 @@ class Processes:
     """A runner with up to `jobs` child processes, started on demand. Use it as a context manager."""
 
     name = "process"
+    is_remote = False
 
     def __init__(self, jobs: int, limits: ShardLimits, say: Say = lambda _: None) -> None:
         self.workers = jobs
@@ -43,7 +44,7 @@ class Processes:
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order. `seconds` holds the expected time of each work unit."""
-        shards = cut(seconds, self.workers)
+        shards = cut(seconds, self.workers, work.shard_seconds)
         waiting: queue.SimpleQueue[Shard] = queue.SimpleQueue()
         for shard in shards:
             waiting.put(shard)

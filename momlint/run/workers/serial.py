@@ -16,6 +16,7 @@ class Serial:
 
     name = "serial"
     workers = 1
+    is_remote = False
 
     def __init__(self, say: Callable[[str], None] = lambda _: None) -> None:
         self._say = say

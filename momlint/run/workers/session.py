@@ -39,8 +39,6 @@ _DEFAULT_PORTS = {"spark": 7077, "sc": 15002}
 SPARK = 4
 #: The minimum Java version for Spark 4.
 JAVA = 17
-#: The first major version of pandas that pyspark does not support.
-PANDAS = 3
 #: The number of attempts per task. It also applies to local Spark, which does not retry by default.
 ATTEMPTS = 4
 #: The timeout for connecting to a master, in seconds.
@@ -63,15 +61,10 @@ def check_requirements() -> None:
 
 
 def check_packages() -> None:
-    """Raise `UsageError` if pyspark, pandas or pyarrow is missing or has an unsupported version."""
+    """Raise `UsageError` if pyspark, pandas or pyarrow is missing, or pyspark is too old. It checks their versions."""
     versions = {package: _version_of(package) for package in ("pyspark", "pandas", "pyarrow")}
     if int(versions["pyspark"].split(".")[0]) < SPARK:
         raise UsageError(f"momlint needs Spark {SPARK} or later, but pyspark has version {versions['pyspark']}")
-    if int(versions["pandas"].split(".")[0]) >= PANDAS:
-        raise UsageError(
-            f"pyspark does not work with pandas {versions['pandas']}; install an older version: pip install "
-            f"'pandas<{PANDAS}'"
-        )
 
 
 def _version_of(package: str) -> str:

@@ -31,7 +31,7 @@ from momlint.run.workers.shards import cut
 from momlint.run.workers.sources import Sources, sources_of
 from momlint.run.workers.spark_jobs import jobs_on
 from momlint.run.workers.spark_progress import ShardRun, SparkProgress
-from momlint.run.workers.work import JobInputs, Work, new_key
+from momlint.run.workers.work import Work, new_key
 from momlint.run.workers.worker import SHARD_RUN, SHARD_RUNS, DescribeWorkers, SparkJob, WorkerEnvironment
 
 if TYPE_CHECKING:
@@ -59,6 +59,7 @@ class OnSpark:
     """
 
     name = "spark"
+    is_remote = True
 
     def __init__(
         self,
@@ -77,8 +78,6 @@ class OnSpark:
         is_new_application = isinstance(self.session, SparkDriver) and not is_local(self.session.master)
         self._patience = patience if is_new_application else float("inf")
         self._key = new_key()
-        self._inputs: JobInputs | None = None
-        self._sources = Sources()
         self._notes = SparkProgress(note)
         self._runs: list[ShardRun] = []
 
@@ -110,7 +109,8 @@ class OnSpark:
         `seconds` holds the expected time of each unit. Raise `UsageError` if the workers fail or the cluster provides
         none.
         """
-        table = self.table(work, [[first + unit for unit in shard] for shard in cut(seconds[first:], self.workers)])
+        shards = cut(seconds[first:], self.workers, work.shard_seconds)
+        table = self.table(work, [[first + unit for unit in shard] for shard in shards])
         results = dict(columns.rows(work.result_type, table))
         return (results[unit] for unit in range(first, work.units))
 
@@ -159,13 +159,8 @@ class OnSpark:
         return numbers.mapInArrow(function, from_arrow_schema(schema))
 
     def sources(self, work: Work[Any]) -> Sources:
-        """Return the text of a job. Call this outside `watched`, because only the main thread has time limits.
-
-        All stages of a divided check have the same `inputs`, and so get the same text.
-        """
-        if (inputs := work.inputs) is not self._inputs:
-            self._inputs, self._sources = inputs, sources_of(inputs)
-        return self._sources
+        """Return the text of a job. Call this outside `watched`, because only the main thread has time limits."""
+        return sources_of(work.inputs) if work.reads_files else Sources(is_complete=True)
 
     def places(self, count: int) -> list[WorkerEnvironment]:
         """Run `count` shards and return the Python environment of the worker that ran each."""

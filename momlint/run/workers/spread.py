@@ -7,7 +7,7 @@ routed topology as arrays.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
@@ -79,8 +79,7 @@ class Parts:
     """Distributes queries over a runner. Each method returns None if its query should run locally.
 
     `least` is the minimum CPU seconds of a distributed query. `target` is the target seconds per part. A query
-    about delivery or connectivity has at least `colour_parts` blocks of colours. An estimate that comes from a clock
-    must pass through `agreed`, which returns the same value on all workers.
+    about delivery or connectivity has at least `colour_parts` blocks of colours.
     """
 
     def __init__(
@@ -89,19 +88,16 @@ class Parts:
         least: float = FROM,
         target: float = TARGET,
         colour_parts: int = 1,
-        agreed: Callable[[float], float] = float,
     ) -> None:
         self._runner = runner
         self._least = least
         self._target = target
         self._colour_parts = colour_parts
-        self._agreed = agreed
 
     def search(self, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> Sequence[ShardResult] | None:
         """Search the topic classes of a bridged topology in parallel."""
         from momlint.run.workers.topics import search_shards
 
-        seconds = self._agreed(seconds)
         if seconds < self._least or len(shards) < 2:
             return None
         return search_shards(self._runner, searcher, shards, seconds)
@@ -127,10 +123,9 @@ class Parts:
         """Check the colours of a bridged topology from number `first` in parallel."""
         from momlint.run.workers.topics import CheckColours
 
-        seconds = self._agreed(seconds)
         if seconds < self._least or len(failures.pending) - first < 2:
             return None
-        work = CheckColours(failures, first, failures.pending[first:])
+        work = CheckColours(failures, first, len(failures.pending) - first)
         return [*self._runner.run(work, [seconds / work.units] * work.units)]
 
     def risks(self, screening: Screening, seconds: float) -> Sequence[Risks] | None:
@@ -149,7 +144,6 @@ class Parts:
         """Check the failures that stop stores of a bridged topology in parallel."""
         from momlint.run.workers.topics import CheckTrials
 
-        seconds = self._agreed(seconds)
         work = CheckTrials(previews)
         if seconds < self._least or work.units < 2:
             return None

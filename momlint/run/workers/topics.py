@@ -16,8 +16,6 @@ from momlint.analysers.bridged.failure_search.screening import Risks, Screening,
 from momlint.analysers.bridged.fault_tolerance.failures import Failures
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge
-from momlint.analysers.bridged.model.ports import TopicFamily
-from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.coverage import CoveragePart, PublicationCoverage
 from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
 from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
@@ -45,8 +43,6 @@ class SearchTopics(Work[Searched]):
 
     searcher: Searcher
     blocks: Sequence[Sequence[Shard]]
-    #: What the numbers in the shards stand for, for the job's signature.
-    families: Sequence[TopicFamily]
     sharded_by: ClassVar[str] = "topic"
 
     @property
@@ -126,14 +122,13 @@ class CheckColours(Work[ScenarioPreview | None]):
 
     failures: Failures
     first: int
-    #: The scenario of each unit, for the job's signature.
-    scenarios: Sequence[Scenario]
+    count: int
     sharded_by: ClassVar[str] = "colour"
 
     @property
     def units(self) -> int:
         """Return the number of scenarios."""
-        return len(self.scenarios)
+        return self.count
 
     def run(self, unit: int) -> ScenarioPreview | None:
         """Check one scenario."""
@@ -173,7 +168,7 @@ def search_shards(runner: Runner, searcher: Searcher, shards: Sequence[Shard], s
     bounds = [len(shards) * number // count for number in range(count + 1)]
     blocks = [shards[begin:end] for begin, end in pairwise(bounds)]
     results: list[ShardResult] = []
-    searched = [*runner.run(SearchTopics(searcher, blocks, searcher.families), [seconds / count] * count)]
+    searched = [*runner.run(SearchTopics(searcher, blocks), [seconds / count] * count)]
     for block, result in zip(blocks, searched, strict=True):
         if result.disagreement is not None:
             raise ReplayError(result.disagreement)

@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Literal, NamedTuple, Protocol, TypeAlias, TypeVar
 
+from momlint.run.workers.shards import TARGET
+
 if TYPE_CHECKING:
     from momlint.analysers.routed.recovery.parquet import Fetched
     from momlint.lint import Options, Unit
@@ -25,6 +27,9 @@ Shard: TypeAlias = Sequence[int]
 Fetch: TypeAlias = "Callable[[Sequence[str]], Mapping[str, Fetched]]"
 
 FaultKind: TypeAlias = Literal["deadline", "memory", "crash"]
+
+#: The process that a job needs. The lead of a divided check has its own, so that a crashing unit cannot end it.
+Process: TypeAlias = Literal["any", "new lead", "waiting lead"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +57,11 @@ class Work(ABC, Generic[R]):
     sharded_by: ClassVar[str] = "task"
     #: The optional modules that the units import, with their pip requirements.
     requirements: ClassVar[Mapping[str, str]] = {}
+    #: False if the job holds all its data.
+    reads_files: ClassVar[bool] = True
+    process: ClassVar[Process] = "any"
+    #: The most CPU seconds of a shard with several units.
+    shard_seconds: ClassVar[float] = TARGET
 
     @property
     @abstractmethod
@@ -86,8 +96,8 @@ class Task(NamedTuple):
 class TaskQueue(Protocol):
     """The tasks of one worker."""
 
-    def current(self) -> Task | None:
-        """Return the first unfinished task, and wait for it if necessary. Return None if no more will come."""
+    def current(self) -> Task:
+        """Return the first unfinished task, and wait for it if necessary."""
 
     def finish(self, result: object) -> None:
         """Send the result of the current task."""
@@ -102,6 +112,11 @@ class Runner(Protocol):
     @property
     def workers(self) -> int:
         """Return the number of concurrent shards."""
+        ...
+
+    @property
+    def is_remote(self) -> bool:
+        """Return whether all work should leave this machine, including the lead of a divided check."""
         ...
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:

@@ -1,7 +1,7 @@
 """Run shards on a Spark worker, under a `ChildSupervisor`.
 
 Spark reuses the worker's Python process across tasks, also for later checks on the same session. Each check gets its
-own guard, so that it sees nothing that an earlier one has cached.
+own guards, so that it sees nothing that an earlier one has cached.
 """
 
 from __future__ import annotations
@@ -49,8 +49,9 @@ class SparkJob:
 
 @atexit.register
 def _close() -> None:
-    if _WorkerState.guard is not None:
-        _WorkerState.guard.close()
+    while _WorkerState.guards:
+        _, guard = _WorkerState.guards.popitem()
+        guard.close()
 
 
 class _WorkerState:
@@ -58,8 +59,10 @@ class _WorkerState:
 
     key: ClassVar[str] = ""
     job: ClassVar[SparkJob | None] = None
-    guard: ClassVar[ChildSupervisor | None] = None
-    guarded_check: ClassVar[str] = ""
+    #: The guard of the lead of a divided check, and that of all other work.
+    guards: ClassVar[dict[str, ChildSupervisor]] = {}
+    #: The check, the limits and the folder of the guards.
+    setting: ClassVar[tuple[str, ShardLimits, str] | None] = None
 
 
 def serve(key: str, job: bytes, batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
@@ -69,11 +72,10 @@ def serve(key: str, job: bytes, batches: Iterable[pa.RecordBatch]) -> Iterator[p
     """
     spark_job = _job(key, job)
     _require_folder(spark_job)
-    guard = _guard(spark_job)
     for numbers in batches:
         for number in numbers.column(0).to_pylist():
             begun = time.monotonic()
-            rows = list(guard.run(spark_job.work, spark_job.shards[number], spark_job.sources.snapshot))
+            rows = _results(spark_job, spark_job.shards[number])
             runs: list[ShardRun | None] = [None] * len(rows)
             runs[0] = ShardRun(spark_job.stage, number, platform.node(), os.getpid(), time.monotonic() - begun)
             results = batch(spark_job.work.result_type, rows)
@@ -100,17 +102,23 @@ def _require_folder(job: SparkJob) -> None:
 
 
 def _guard(job: SparkJob) -> ChildSupervisor:
-    """Return this process's guard. Replace it if the job has another check, other limits or another folder."""
-    guard = _WorkerState.guard
-    if guard is not None and (
-        _WorkerState.guarded_check != job.check or guard.limits != job.limits or guard.folder != job.folder
-    ):
-        guard.close()
-        _WorkerState.guard = None
-    if _WorkerState.guard is None:
-        _WorkerState.guard = ChildSupervisor(job.limits, job.folder)
-        _WorkerState.guarded_check = job.check
-    return _WorkerState.guard
+    """Return this process's guard for a job. Replace all guards if it has another check, limit or folder."""
+    setting = job.check, job.limits, job.folder
+    if _WorkerState.setting != setting:
+        _close()
+        _WorkerState.setting = setting
+    role = "shards" if job.work.process == "any" else "lead"
+    if role not in _WorkerState.guards:
+        _WorkerState.guards[role] = ChildSupervisor(job.limits, job.folder)
+    return _WorkerState.guards[role]
+
+
+def _results(job: SparkJob, units: Sequence[int]) -> list[tuple[int, Any]]:
+    """Run some units under their guard. Start no child only to find that no lead waits in it."""
+    guard = _guard(job)
+    if job.work.process == "waiting lead" and not guard.has_child:
+        return [(unit, job.work.run(unit)) for unit in units]
+    return list(guard.run(job.work, units, job.sources.snapshot))
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 
-from momlint.base.clock import note_expired_limit
 from momlint.base.phrasing import phrase
+from momlint.base.recording import note_unrepeatable
 
 #: The largest template, output or value, in characters and items.
 MAX_SIZE = 1_000_000
@@ -34,7 +34,7 @@ class RenderingBudget:
         if self.steps > MAX_STEPS:
             raise RenderingLimitExceeded(phrase("rendering-step-limit", limit=MAX_STEPS))
         if (not before or before // 64 != self.steps // 64) and time.process_time() > self._deadline:
-            note_expired_limit()
+            note_unrepeatable()
             raise RenderingLimitExceeded(phrase("rendering-timeout", limit=MAX_SECONDS))
 
     def measure(self, value: object) -> int:

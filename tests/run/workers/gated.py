@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from momlint.run.workers.divided import AdvanceCheck, RunShares
+from momlint.run.workers.lead import LeadJob, RunShares
 from momlint.run.workers.work import Runner, UnitFault, Work
 
 
@@ -17,6 +17,7 @@ class Gated(Work[Any]):
 
     def __init__(self, work: Work[Any], gate: Path) -> None:
         self.work, self.gate, self.result_type = work, gate, work.result_type
+        self.sharded_by, self.reads_files = work.sharded_by, work.reads_files
 
     @property
     def units(self) -> int:
@@ -41,12 +42,13 @@ class Watching:
 
     def __init__(self, runner: Runner, gated: type | None = None, gate: Path = Path()) -> None:
         self.runner, self.gated, self.gate = runner, gated, gate
+        self.is_remote = getattr(runner, "is_remote", False)
         self.jobs: list[Work[Any]] = []
 
     @property
     def names(self) -> list[str]:
         """Return the class names of the jobs. A divided check contributes those of its stages."""
-        jobs = [job for job in self.jobs if not isinstance(job, AdvanceCheck)]
+        jobs = [job for job in self.jobs if not isinstance(job, LeadJob)]
         return [job.stage.name if isinstance(job, RunShares) else type(job).__name__ for job in jobs]
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:

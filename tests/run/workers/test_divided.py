@@ -1,35 +1,29 @@
-"""Test that workers repeat a check from its journal, once each, and never mix the results of different jobs."""
+"""Test that one process builds the network of a divided check, and that a lost or repeated task changes no report."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack
-from dataclasses import replace
 from itertools import cycle
 from pathlib import Path
 from random import Random
 
-import numpy as np
 import pytest
 
 from momlint.base import clock
 from momlint.lint import Options, merge
-from momlint.run.workers import Serial, ShardLimits, replica
-from momlint.run.workers.check import check_units
-from momlint.run.workers.divided import AdvanceCheck, RunShares, check_divided
+from momlint.run.workers import ShardLimits, lead
+from momlint.run.workers.divided import check_divided
 from momlint.run.workers.guard import ChildSupervisor
-from momlint.run.workers.job_copies import signature_of
-from momlint.run.workers.journal import Journal
-from momlint.run.workers.work import JobInputs, new_key
+from momlint.run.workers.lead import LeadJob, LeadReply, ResumeCheck, RunShares, StartCheck
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
 from tests.analysers.routed.budgets.estates import random_estate
 from tests.reference.routed_answers import set_budgets
-from tests.run.workers.estates import bridged_estate, routed_estate, tree_with_standbys
+from tests.run.workers.estates import bridged_estate, tree_with_standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
-from tests.run.workers.works import ScriptedWork
 from tests.support.budget import ALL
 from tests.support.checking import lint_files
 
@@ -37,24 +31,28 @@ FORMS = ("text", "json", "gitlab")
 
 
 class TakingTurns:
-    """Gives each task to the next of some worker processes, as Spark may."""
+    """Gives each task to the next of two workers, as Spark may. Only the first can hold a lead."""
 
     workers = 2
+    is_remote = True
 
     def __init__(self, guards: list[ChildSupervisor]) -> None:
-        self.guards = cycle(guards)
+        self.lead, *others = guards
+        self.guards = cycle(others)
 
     def run(self, work, seconds):
         results = []
         for unit in range(work.units):
-            results += [result for _, result in next(self.guards).run(work, [unit])]
+            is_for_lead = isinstance(work, StartCheck) or (isinstance(work, ResumeCheck) and unit % 2)
+            guard = self.lead if is_for_lead else next(self.guards)
+            results += [result for _, result in guard.run(work, [unit])]
         return iter(results)
 
 
 @pytest.fixture(scope="module")
 def guards() -> Iterator[list[ChildSupervisor]]:
     with ExitStack() as stack:
-        yield [stack.enter_context(ChildSupervisor(ShardLimits())) for _ in range(2)]
+        yield [stack.enter_context(ChildSupervisor(ShardLimits())) for _ in range(3)]
 
 
 @pytest.fixture
@@ -64,18 +62,18 @@ def estate(tmp_path: Path) -> Path:
     return file
 
 
-def undivided_stages(file: Path, runner) -> int:
-    """Assert that a divided check gives the serial report. Return the number of stages that one worker ran alone."""
-    options = Options()
+def notes_of_equal_check(file: Path, runner) -> list[str]:
+    """Assert that a divided check gives the serial report, and return its notes."""
+    options, notes = Options(), []
     expected = rendered(lint_files([str(file)], options), FORMS)
-    end = check_divided(Journal(new_key(), JobInputs([str(file)], options), least=0.0), runner)
-    assert rendered(merge([end.result], options), FORMS) == expected
-    return end.undivided
+    result = check_divided(StartCheck(str(file), options, runner.workers, 0.0), runner, ShardLimits(), notes.append)
+    assert rendered(merge([result], options), FORMS) == expected
+    return notes
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(150 if ALL else 3))
-def test_workers_reach_the_same_stages(guards, tmp_path: Path, seed: int) -> None:
+def test_random_topologies_give_the_serial_report(guards, tmp_path: Path, seed: int) -> None:
     rng, file = Random(seed), tmp_path / "topology.yaml"
     if seed % 3 == 0:
         topology = random_estate(rng)
@@ -85,70 +83,94 @@ def test_workers_reach_the_same_stages(guards, tmp_path: Path, seed: int) -> Non
         file.write_text(json.dumps(tree_with_standbys(rng)))
     else:
         file = write(hubs_with_leaves(rng), tmp_path)
-    assert undivided_stages(file, TakingTurns(guards)) == 0
+    assert not notes_of_equal_check(file, TakingTurns(guards))
 
 
 @pytest.mark.slow
-def test_a_worker_reads_the_topology_once(guards, estate: Path) -> None:
+def test_only_the_first_task_reads_the_topology(guards, estate: Path) -> None:
     class Deleting(TakingTurns):
         def run(self, work, seconds):
             results = super().run(work, seconds)
-            if isinstance(work, RunShares):
-                estate.unlink(missing_ok=True)
+            estate.unlink(missing_ok=True)
             return results
 
     runner = Watching(Deleting(guards))
-    assert undivided_stages(estate, runner) == 0
+    assert not notes_of_equal_check(estate, runner)
     assert {"SearchTopics", "CheckColours"} <= set(runner.names)
 
 
 @pytest.mark.slow
-def test_repeated_tasks_and_other_jobs_change_nothing(guards, estate: Path) -> None:
+def test_repeated_and_late_tasks_change_nothing(guards, estate: Path) -> None:
+    resumed = []
+
     class Repeating(TakingTurns):
         def run(self, work, seconds):
-            super().run(work, seconds)
-            if isinstance(work, RunShares):
-                assert [result.text for result in super().run(ScriptedWork(("other",)), [1.0])] == ["other"]
+            if isinstance(work, ResumeCheck):
+                for earlier in resumed:
+                    assert [*super().run(earlier, seconds)] == [LeadReply()] * earlier.units
+                resumed.append(work)
+            else:
+                super().run(work, seconds)
             return super().run(work, seconds)
 
-    assert undivided_stages(estate, Repeating(guards)) == 0
+    assert not notes_of_equal_check(estate, Repeating(guards))
+    assert len(resumed) > 1
 
 
 @pytest.mark.slow
-def test_a_worker_with_another_job_gives_no_share(estate: Path) -> None:
-    texts = {AdvanceCheck: routed_estate(3, has_mistake=True), RunShares: routed_estate(3, has_mistake=False)}
-
-    class Editing(Serial):
+def test_more_tasks_look_for_a_lead_that_the_first_have_missed(guards, estate: Path) -> None:
+    class Missing(TakingTurns):
         def run(self, work, seconds):
-            estate.write_text(texts[type(work)])
+            if isinstance(work, ResumeCheck) and work.tasks == self.workers:
+                return iter([LeadReply()] * work.tasks)
             return super().run(work, seconds)
 
-    estate.write_text(texts[AdvanceCheck])
-    assert undivided_stages(estate, Editing()) > 0
+    assert not notes_of_equal_check(estate, Missing(guards))
 
 
 @pytest.mark.slow
-def test_one_worker_finishes_after_an_expired_limit(estate: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    check, runner, notes = replica.check_on_worker, Watching(Serial()), []
+@pytest.mark.parametrize(("lost_leads", "notes"), [(1, 1), (2, 3)])
+def test_a_lost_lead_starts_again(guards, estate: Path, lost_leads: int, notes: int) -> None:
+    starts = []
 
-    def after_a_timeout(*arguments):
-        assert clock.limited(0.01, lambda: ScriptedWork(("spin",)).run(0)) is None
-        return check(*arguments)
+    class Losing(TakingTurns):
+        def run(self, work, seconds):
+            starts.extend([work] * isinstance(work, StartCheck))
+            if isinstance(work, ResumeCheck) and len(starts) <= lost_leads:
+                return iter([LeadReply()] * work.tasks)
+            return super().run(work, seconds)
 
-    monkeypatch.setattr(replica, "check_on_worker", after_a_timeout)
-    report = check_units([str(estate)], Options(), runner, is_eager=True, note=notes.append)
-    assert rendered(report, FORMS) == rendered(lint_files([str(estate)], Options()), FORMS)
-    assert [*map(type, runner.jobs)] == [AdvanceCheck]
-    assert "alone" in notes[0]
+    runner = Watching(Losing(guards))
+    noted = notes_of_equal_check(estate, runner)
+    assert len(noted) == notes
+    assert ("this machine" in noted[-1]) == (lost_leads == 2)
+    assert isinstance(runner.jobs[-1], RunShares if lost_leads == 2 else LeadJob)
 
 
 @pytest.mark.slow
-def test_workers_follow_the_measurements_of_the_journal(estate: Path) -> None:
-    journal = Journal(new_key(), JobInputs([str(estate)], Options()), least=0.0)
-    stage = AdvanceCheck(journal).run(0).stage
-    slow = replace(stage, measurements=(1e9,))
-    assert RunShares(replace(journal, least=1e9, stages=(slow,))).run(0).data is not None
-    assert RunShares(replace(journal, least=1e9, stages=(stage,))).run(0).data is None
+def test_a_lead_that_crashes_after_a_stage_is_undecided(estate: Path) -> None:
+    start = StartCheck(str(estate), Options(), 2, 0.0)
+    with ChildSupervisor(ShardLimits()) as guard:
+        ((_, reply),) = guard.run(start, [0])
+        guard._child._process.kill()
+        ((_, reply),) = guard.run(ResumeCheck(start.path, start.options, 2, reply.stage.key, ()), [0])
+    assert [finding.code for finding in reply.result.findings] == ["MOM901"]
+
+
+@pytest.mark.slow
+def test_the_lead_answers_a_job_that_is_too_large_to_send(estate: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    start, replies = StartCheck(str(estate), Options(), 2, 0.0), []
+
+    class OneTask:
+        finish = replies.append
+
+        def restart_deadline(self):
+            pass
+
+    monkeypatch.setattr(lead, "MAX_JOB_BYTES", 0)
+    start.serve(0, OneTask())
+    (reply,) = replies
+    assert rendered(merge([reply.result], start.options)) == rendered(lint_files([str(estate)], start.options))
 
 
 def test_shares_bring_no_deadline_of_the_check_nearer(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -157,10 +179,3 @@ def test_shares_bring_no_deadline_of_the_check_nearer(monkeypatch: pytest.Monkey
     monkeypatch.setattr(clock.time, "thread_time", lambda: sum(spent))
     clock.off_the_clock(lambda: spent.append(60.0))
     assert clock.cpu_seconds() == 5.0
-
-
-def test_a_signature_covers_the_order_of_shares_but_no_times() -> None:
-    signature = signature_of(ScriptedWork(("a", "b", np.arange(3), 1.0)))
-    assert signature == signature_of(ScriptedWork(("a", "b", np.arange(3), 2.0)))
-    assert signature != signature_of(ScriptedWork(("b", "a", np.arange(3), 1.0)))
-    assert signature != signature_of(ScriptedWork(("a", "b", np.arange(3)[::-1], 1.0)))

@@ -102,6 +102,23 @@ def test_each_inventory_keeps_its_rows_on_the_executors(session: Any, estate: Pa
     assert (first["brokers"].count(), second["brokers"].count()) == (6, 2)
 
 
+def test_an_inventory_works_where_spark_refuses_to_cache(
+    session: Any, estate: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from pyspark.errors import AnalysisException
+
+    def refuse(*_: object) -> None:
+        raise AnalysisException("[NOT_SUPPORTED_WITH_SERVERLESS] PERSIST TABLE is not supported on serverless compute.")
+
+    expected = momlint.inventory(estate, spark=session)
+    monkeypatch.setattr(type(session.range(1)), "persist", refuse)
+    tables = momlint.inventory(estate, spark=session)
+    estate.unlink()
+    for name in ("links", "findings"):
+        assert tables[name].columns == expected[name].columns
+        assert sorted(tables[name].collect()) == sorted(expected[name].collect()) != []
+
+
 def test_an_inventory_refuses_a_missing_input(session: Any, estate: Path) -> None:
     with pytest.raises(momlint.UsageError, match=r"gone\.yaml"):
         momlint.inventory([estate, estate.with_name("gone.yaml")], spark=session)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextvars
 import pickle
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -11,7 +12,6 @@ import pyarrow as pa
 import pytest
 
 from bench.edge_fleets import SHAPES, write_fleet
-from momlint.analysers.bridged.propagation import shards
 from momlint.base.read_cache import ReadCache
 from momlint.lint import Options
 from momlint.readers.inputs.discovery.discover import discover
@@ -20,27 +20,33 @@ from momlint.readers.inputs.units import units_of
 from momlint.readers.products.registry import PRODUCTS
 from momlint.run.workers import Processes, ShardLimits, columns
 from momlint.run.workers.check import read_on_workers
-from momlint.run.workers.divided import AdvanceCheck
+from momlint.run.workers.lead import StartCheck
 from momlint.run.workers.reading import ReadFiles
 from momlint.run.workers.work import UnitFault
 from tests.findings.masking.evaluated_inputs import FIRST, INPUTS, SECOND
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
-from tests.run.workers.topologies import fleet_with_colours
 from tests.support.checking import check_files, lint_files
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import write
 
 
 class ThroughArrow:
-    """Runs jobs in this process as Spark does: without the driver's cache, and with results in Arrow columns."""
+    """Runs jobs in this process as Spark does: without the driver's cache, and with results in Arrow columns.
 
-    workers = 2
+    It divides no query, because a lead cannot wait in this process.
+    """
+
+    workers, is_remote = 2, True
 
     def run(self, work, seconds):
         sent = pickle.loads(pickle.dumps(work))
-        results = [(unit, contextvars.Context().run(sent.run, unit)) for unit in range(work.units)]
-        table = pa.Table.from_batches([columns.batch(work.result_type, results)])
+        if isinstance(sent, StartCheck):
+            sent = replace(sent, least=float("inf"))
+        results = []
+        for unit in range(work.units):
+            contextvars.Context().run(sent.serve, unit, SimpleNamespace(finish=results.append))
+        table = pa.Table.from_batches([columns.batch(work.result_type, [*enumerate(results)])])
         return (result for _, result in columns.rows(work.result_type, table))
 
 
@@ -65,10 +71,8 @@ def test_the_driver_reads_no_broker_of_a_large_deployment(shape: str, tmp_path: 
     expected, runner = rendered(lint_files(files, options)), Watching(ThroughArrow())
     # The stage has its own reference to the function.
     monkeypatch.setattr(outlines, "read_outline", lambda *arguments: pytest.fail(f"the driver read {arguments}"))
-    # A search that takes no time is never worth distributing.
-    monkeypatch.setattr(shards, "time", SimpleNamespace(process_time=lambda: 0.0))
     assert rendered(check_files(files, options, runner, large=0, least=1e-9)) == expected
-    assert [*map(type, runner.jobs)] == [ReadFiles, AdvanceCheck]
+    assert [*map(type, runner.jobs)] == [ReadFiles, StartCheck]
 
 
 @pytest.mark.slow
@@ -93,16 +97,6 @@ def test_a_file_that_no_worker_can_read_is_reported(tmp_path: Path) -> None:
     report = check_files(files, options, ThroughArrow(), large=0, least=0)
     assert "edge1.conf" in report.failures[0]
     assert rendered(report) == rendered(lint_files(files, options))
-
-
-@pytest.mark.slow
-@pytest.mark.exhaustive
-def test_workers_divide_a_deployment_whose_queries_are_worth_distributing(tmp_path: Path) -> None:
-    files, runner = fleet_with_colours(tmp_path, "dual-homed"), Watching(ThroughArrow())
-    assert rendered(check_files(files, Options(), runner, large=0, least=0)) == rendered(lint_files(files, Options()))
-    jobs = [*map(type, runner.jobs)]
-    assert jobs[:2] == [ReadFiles, AdvanceCheck]
-    assert "CheckColours" in runner.names
 
 
 @pytest.mark.parametrize("name", INPUTS)
@@ -131,4 +125,4 @@ def test_spark_reads_and_checks_a_fleet(spark, tmp_path: Path) -> None:
     files, options = searched(write_fleet(tmp_path, 6, "loop"))
     runner = Watching(spark)
     assert rendered(check_files(files, options, runner, large=0, least=1e-9)) == rendered(lint_files(files, options))
-    assert [*map(type, runner.jobs)][:2] == [ReadFiles, AdvanceCheck]
+    assert [*map(type, runner.jobs)][:2] == [ReadFiles, StartCheck]

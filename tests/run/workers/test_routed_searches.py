@@ -24,7 +24,6 @@ from momlint.base import clock
 from momlint.lint import FleetServices, Options, merge
 from momlint.run.workers import Processes, ShardLimits
 from momlint.run.workers.files import check_on_worker
-from momlint.run.workers.job_copies import private_copy
 from momlint.run.workers.spread import Parts
 from tests.analysers.routed.budgets.estates import random_estate
 from tests.reference.routed_answers import disconnected_topics, set_budgets
@@ -49,7 +48,7 @@ class Copying:
         self._failing = failing
 
     def run(self, work, seconds):
-        copied = private_copy(work)
+        copied = pickle.loads(pickle.dumps(work))
         name = type(work).__name__
         self.units[name] += work.units
         rows = [(unit, copied.run(unit)) for unit in range(work.units)]

@@ -87,10 +87,9 @@ def test_with_spark_3(monkeypatch: pytest.MonkeyPatch) -> None:
         check_requirements()
 
 
-def test_with_pandas_3(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pyspark_judges_the_version_of_pandas(monkeypatch: pytest.MonkeyPatch) -> None:
     installed(monkeypatch, pyspark="4.0.0", pandas="3.0.1", pyarrow="15.0.0")
-    with pytest.raises(UsageError, match=r"pandas 3\.0\.1; install an older version"):
-        check_requirements()
+    assert session.check_packages() is None
 
 
 def test_without_java(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -27,8 +27,6 @@ from momlint.lint.results import FileResult
 from momlint.lint.topology_passes import check_variant
 from momlint.readers.inputs.opening import open_bytes
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.divided import AdvanceCheck
-from momlint.run.workers.job_copies import private_copy
 from momlint.run.workers.processes import Processes
 from momlint.run.workers.spread import Parts
 from momlint.run.workers.topics import ScreenFailures
@@ -72,11 +70,9 @@ def test_a_pool_gives_the_same_report(tmp_path: Path, families: int) -> None:
 
 def test_a_lost_shard_is_undecided(tmp_path: Path) -> None:
     class Crashing:
-        workers = 2
+        workers, is_remote = 2, False
 
         def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
-            if isinstance(work, AdvanceCheck):
-                return iter([work.run(0)])
             return (work.undecided(unit, UnitFault("crash", "the worker crashed", "")) for unit in range(work.units))
 
     (finding,) = check_files(ring(tmp_path, 1), OPTIONS, Crashing(), least=0).findings
@@ -131,7 +127,7 @@ class Copying:
         self.is_running = False
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
-        copy = private_copy(work)
+        copy = pickle.loads(pickle.dumps(work))
         self.is_running = True
         results = [pickle.loads(pickle.dumps(copy.run(unit))) for unit in reversed(range(work.units))]
         self.is_running = False
