@@ -32,6 +32,7 @@ SMALL: dict[str, list[list[str]]] = {
     "diff": [["--edits", "5"]],
     "recovery": [["--seeds", "5", "--graphs", "1"]],
     "condense": [["--sizes", "16,32,64,96", "--graphs", "1"]],
+    "divided": [],  # it needs Spark
     "driver": [],  # it needs Spark
     "edges": [["--edges", "100", "--exchanges", "20", "--files", "5000", "--runs", "1"]],
     "editor": [["--changes", "20"]],
@@ -40,6 +41,7 @@ SMALL: dict[str, list[list[str]]] = {
     "filters": [["--filters", "50", "--runs", "1"]],
     "fleet": [["memory"]],  # the others need Spark
     "irregular": [["budgets", "static", "bridged", "--brokers", "200"]],
+    "large": [],  # it needs scipy
     "path_lengths": [["--graphs", "2"]],
     "plan": [["--colours", "10"]],
     "planned": [["--brokers", "192", "--degree", "4"]],
@@ -58,6 +60,7 @@ SMALL: dict[str, list[list[str]]] = {
 }
 #: The arguments for ``--full``.
 FULL: dict[str, list[list[str]]] = {
+    "divided": [["budgets=1", "fleet=1"]],
     "driver": [["tables"], ["edges", "--edges", "2000"]],
     "engines": [["--colours"]],
     "fleet": [["work"], ["overlay"], ["estate"], ["executors"], ["memory", "--spark"]],

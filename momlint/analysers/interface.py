@@ -6,7 +6,7 @@ The linter, fleet and commands use analysers only through these protocols. `moml
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, TypeAlias
 
 from momlint.base.errors import ReplayError
@@ -81,6 +81,10 @@ class Request:
     is_replay: bool = False
     has_input_error: bool = False
     fails_run: Callable[[Draft], bool] = _may_be_hidden
+
+    def for_workers(self) -> Request:
+        """Return a copy without the objects of the running check, which cannot travel."""
+        return replace(self, spread=None, fails_run=_may_be_hidden)
 
 
 @dataclass(slots=True)

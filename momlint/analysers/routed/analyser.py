@@ -121,6 +121,10 @@ class RoutedAnalysis:
 
         topology = loaded.topology
         assert topology is not None
+        if request.spread is not None and topology.recovery_file is not None:
+            from momlint.analysers.routed.stages import with_checked_blocks
+
+            topology = with_checked_blocks(topology, request)
         self.loaded = loaded
         self.request = request
         self._ledger = Ledger()

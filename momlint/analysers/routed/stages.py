@@ -1,7 +1,7 @@
-"""Check one block of large Parquet recovery tables, so that no process has to read all their routes.
+"""Check one block of large recovery tables, so that no process has to expand all their routes.
 
-A *block* is a range of destinations and a range of colours. `momlint.run.workers.tables` runs `check_block` for each
-block and merges the reports.
+A *block* is a range of destinations and a range of colours. `momlint.run.workers.tables` checks each block and merges
+the reports. A worker reads its own block of Parquet tables. It receives the routes of other tables as arrays.
 
 A *colour* is a failure scenario.
 """
@@ -24,6 +24,7 @@ from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.analysers.routed.recovery.read import read_destinations
 from momlint.base.errors import ReplayError
 from momlint.findings.verdict import Property
+from momlint.model.topology.uplinks import has_client_edges
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -32,22 +33,51 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 
+def with_checked_blocks(topology: Topology, request: Request) -> Topology:
+    """Let the workers check large tables from a file. Return a topology with only the routes that the rules need."""
+    rows = topology.recovery_rows
+    if not isinstance(rows, FileRows) or rows.held is not None or topology.incomplete:
+        return topology
+    if not has_blocks(topology) or request.engine == "nusmv":
+        return topology
+    report = request.spread.table_blocks(replace(topology, recovery_rows=None), rows.table, request.for_workers())
+    if report is None or not report.usable:
+        return topology
+    held = report.needed_destinations(len(topology.brokers))
+    return replace(topology, recovery_rows=FileRows(rows.table.towards(held), rows.document, held, report))
+
+
+def has_blocks(topology: Topology) -> bool:
+    """Return whether the tables can be checked in blocks. The routes to an edge are those to its hubs, in any block."""
+    return not has_client_edges(topology)
+
+
 def check_block(
     topology: Topology, pieces: Sequence[RowGroup], dests: range, colours: range, request: Request
 ) -> BlockReport:
-    """Read the routes to `dests`, and run every query and scan of the rules on them in `colours`."""
-    held = np.zeros(len(topology.brokers), np.bool_)
-    held[dests.start : dests.stop] = True
-    read = read_destinations(topology, pieces, held)
+    """Read the routes to `dests` from Parquet files, and pass them to `check_routes`."""
+    read = read_destinations(topology, pieces, _marked(topology, dests))
     if read.problems:
         return BlockReport.empty(readable=False)
-    table = read.table
+    return check_routes(topology, read.table, dests, colours, request)
+
+
+def check_routes(
+    topology: Topology, table: RecoveryTable, dests: range, colours: range, request: Request
+) -> BlockReport:
+    """Run every query and scan of the rules on the routes to `dests`, in `colours`."""
+    held = _marked(topology, dests)
+    table = table.towards(held)
     context = _context(replace(topology, recovery_rows=FileRows(table, 0, held)), dests, colours)
     try:
         return _report(context, table, request)
     finally:
         # The analyses refer back to their context, so its arrays would stay until a garbage collection.
         vars(context).clear()
+
+
+def _marked(topology: Topology, dests: range) -> NDArray[np.bool_]:
+    return np.isin(np.arange(len(topology.brokers)), dests)
 
 
 def _report(context: CheckContext, table: RecoveryTable, request: Request) -> BlockReport:

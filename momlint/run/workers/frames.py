@@ -12,11 +12,17 @@ import zlib
 from typing import IO, Any
 
 _NUMBER = struct.Struct("<Q")
+#: Data is not compressed if a sample of this size keeps more than the share `_DENSE` of its bytes.
+_SAMPLE_BYTES, _DENSE = 1 << 16, 0.95
 
 
 def packed(value: object) -> bytes:
     """Pickle and compress a value that travels between machines."""
-    return zlib.compress(pickle.dumps(value, pickle.HIGHEST_PROTOCOL), level=1)
+    data = pickle.dumps(value, pickle.HIGHEST_PROTOCOL)
+    # The job of a stage is already packed. Compressing it again would take long and save nothing.
+    sample = data[len(data) // 2 : len(data) // 2 + _SAMPLE_BYTES]
+    is_dense = len(zlib.compress(sample, level=1)) > _DENSE * len(sample)
+    return zlib.compress(data, level=0 if is_dense else 1)
 
 
 def unpacked(data: bytes) -> Any:

@@ -79,7 +79,7 @@ class OnSpark:
         self._patience = patience if is_new_application else float("inf")
         self._key = new_key()
         self._notes = SparkProgress(note)
-        self._runs: list[ShardRun] = []
+        self.shard_runs: list[ShardRun] = []
 
     def __enter__(self) -> Self:
         self._say(f"starting on Spark: {self.session.master}")
@@ -101,7 +101,7 @@ class OnSpark:
 
     def summarise(self) -> None:
         """Note the shards and the workers of the stages so far."""
-        self._notes.summarise(self._runs)
+        self._notes.summarise(self.shard_runs)
 
     def run(self, work: Work[R], seconds: Sequence[float], first: int = 0) -> Iterator[R]:
         """Return the results of the work units from `first`, in order.
@@ -125,7 +125,7 @@ class OnSpark:
         """Return the rows of the DataFrame that `frame` builds. Keep its `SHARD_RUN` column for the notes."""
         table: pa.Table = self.watched(lambda: frame().toArrow(), shards)
         for chunk in table.column(SHARD_RUN).chunks:
-            self._runs += filter(None, SHARD_RUNS.read(chunk))
+            self.shard_runs += filter(None, SHARD_RUNS.read(chunk))
         return table.drop_columns(SHARD_RUN)
 
     def frame(self, work: Work[Any], shards: Sequence[Sequence[int]], sources: Sources) -> Any:

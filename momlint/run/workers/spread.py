@@ -44,12 +44,15 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.propagation.coverage import CoveragePart, PublicationCoverage
     from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
     from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
+    from momlint.analysers.interface import Request
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.analysers.routed.overlay.elements import Elements
+    from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.latency import Timings
+    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
     from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, FailureEngine, Survey
     from momlint.analysers.routed.questions.question import Verdict
@@ -272,6 +275,16 @@ class Parts:
         dest_blocks = list(blocks(overlay, block_size))
         work = SweepParts(overlay, kind, timeout, dest_blocks)
         return list(self._runner.run(work, [seconds / len(dest_blocks)] * len(dest_blocks)))
+
+    def table_blocks(self, topology: Topology, table: RecoveryTable, request: Request) -> BlockReport | None:
+        """Check recovery tables that this process has read, in blocks of destinations and colours."""
+        from momlint.run.workers.tables import CheckRoutes, blocks_in_memory, route_seconds
+
+        seconds = table.rows * route_seconds(request.engine)
+        if seconds < self._least or not table.rows:
+            return None
+        blocks = blocks_in_memory(len(topology.brokers), table, request.engine, self._runner.workers)
+        return CheckRoutes(blocks, topology, table, request).report(self._runner, seconds)
 
     def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
         """Search the graph engine's combined failures in parallel, split by their first element."""

@@ -1,7 +1,9 @@
-"""Check large Parquet recovery tables in stages, so that the driver reads none of their routes.
+"""Check large recovery tables in blocks, so that the driver reads none of their routes.
 
-`ListTables` finds the row groups of the tables. `CheckBlocks` checks one block of destinations and colours per unit.
+`ListTables` finds the row groups of Parquet tables. `CheckBlocks` checks a block of destinations and colours per unit.
 The driver merges the reports into an `Excerpt`, and a last task writes the findings from it.
+
+The lead of a divided check reads any other table itself, and sends its arrays with `CheckRoutes`.
 
 A *colour* is a failure scenario.
 """
@@ -20,12 +22,14 @@ from momlint.analysers.routed.overlay.excerpt import BlockReport, Excerpt, RowGr
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.lint import Options
-from momlint.model.topology.uplinks import has_client_edges
-from momlint.run.workers.shards import TARGET
+from momlint.run.workers.shards import ROUNDS, TARGET
 from momlint.run.workers.work import JobInputs, Runner, UnitFault, Work
 
 if TYPE_CHECKING:
+    from momlint.analysers.interface import EngineChoice, Request
+    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topology
 
 #: CPU seconds per route, with the graph engine and with the SMT engine (bench/bench_driver.py).
 A_ROUTE, A_ROUTE_BY_SMT = 6e-6, 60e-6
@@ -44,6 +48,11 @@ class TableLayout:
     pieces: tuple[RowGroup, ...]
 
 
+def route_seconds(engine: EngineChoice) -> float:
+    """Return the expected CPU seconds for each route of a table."""
+    return A_ROUTE_BY_SMT if engine == "smt" else A_ROUTE
+
+
 @dataclass(frozen=True, slots=True)
 class Layouts:
     """The layouts of the tables in one file."""
@@ -54,6 +63,7 @@ class Layouts:
 def _routed_topologies(path: str, options: Options) -> dict[int, LoadedTopology]:
     """Open a file without its recovery tables, and return the routed topologies that name such tables, by index."""
     from momlint.analysers.registry import analysers_of
+    from momlint.analysers.routed.stages import has_blocks
     from momlint.readers.inputs.opening import open_bytes
 
     access = options.access(path)
@@ -64,9 +74,7 @@ def _routed_topologies(path: str, options: Options) -> dict[int, LoadedTopology]
     for loaded in opened.topologies:
         if loaded.topology is None or loaded.topology.recovery_file is None:
             continue
-        if has_client_edges(loaded.topology):
-            continue  # The routes to an edge are those to its hubs, which may lie in other blocks.
-        if any(analyser.name == "routed" for analyser in analysers_of(loaded)):
+        if has_blocks(loaded.topology) and any(analyser.name == "routed" for analyser in analysers_of(loaded)):
             routed[loaded.index] = loaded
     return routed
 
@@ -114,12 +122,9 @@ class ListTables(Work[Layouts]):
 
 
 @dataclass
-class CheckBlocks(Work[BlockReport]):
+class _InBlocks(Work[BlockReport]):
     """Checks the tables of one topology. Unit i checks the destinations and colours in ``blocks[i]``."""
 
-    path: str
-    options: Options
-    layout: TableLayout
     blocks: list[tuple[range, range]]
     result_type: ClassVar[type[Any]] = BlockReport
     sharded_by: ClassVar[str] = "destination and colour"
@@ -128,6 +133,23 @@ class CheckBlocks(Work[BlockReport]):
     def units(self) -> int:
         """Return the number of blocks."""
         return len(self.blocks)
+
+    def undecided(self, unit: int, fault: UnitFault) -> BlockReport:
+        """Return a report with only the fault's reason."""
+        return BlockReport.empty(lost=(phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason),))
+
+    def report(self, runner: Runner, seconds: float) -> BlockReport:
+        """Check all blocks, which take about `seconds` together."""
+        return BlockReport.joined([*runner.run(self, [seconds / self.units] * self.units)])
+
+
+@dataclass
+class CheckBlocks(_InBlocks):
+    """Checks the Parquet tables of the topology file `path`. Each unit reads its own routes."""
+
+    path: str
+    options: Options
+    layout: TableLayout
 
     @cached_property
     def _loaded(self) -> LoadedTopology:
@@ -141,9 +163,20 @@ class CheckBlocks(Work[BlockReport]):
         assert topology is not None
         return check_block(topology, self.layout.pieces, *self.blocks[unit], self.options.request())
 
-    def undecided(self, unit: int, fault: UnitFault) -> BlockReport:
-        """Return a report with only the fault's reason."""
-        return BlockReport.empty(lost=(phrase("part-failed", unit=unit + 1, units=self.units, why=fault.reason),))
+
+@dataclass
+class CheckRoutes(_InBlocks):
+    """Checks the `table` of a `topology` that has no routes of its own."""
+
+    topology: Topology
+    table: RecoveryTable
+    request: Request
+
+    def run(self, unit: int) -> BlockReport:
+        """Check one block."""
+        from momlint.analysers.routed.stages import check_routes
+
+        return check_routes(self.topology, self.table, *self.blocks[unit], self.request)
 
 
 def check_tables(
@@ -153,22 +186,38 @@ def check_tables(
 
     Tables with invalid content get no excerpt, so that one task checks them as a whole.
     """
-    route_seconds = A_ROUTE_BY_SMT if options.engine == "smt" else A_ROUTE
     checked: dict[str, dict[tuple[str, int], Excerpt]] = {}
     listed = [*runner.run(ListTables(tuple(paths), options), [TARGET] * len(paths))]
     for path, layouts in zip(paths, listed, strict=True):
         for layout in layouts.tables:
-            seconds = route_seconds * sum(piece.rows for piece in layout.pieces)
+            seconds = route_seconds(options.engine) * sum(piece.rows for piece in layout.pieces)
             if seconds < least:
                 continue
-            routes_per_block = max(TARGET / route_seconds, layout.brokers**2 / _PAIRS_PER_ROUTE)
-            blocks = blocks_of(layout, routes_per_block, runner.workers)
-            work = CheckBlocks(path, options, layout, blocks)
-            report = BlockReport.joined([*runner.run(work, [seconds / len(blocks)] * len(blocks))])
+            work = CheckBlocks(
+                blocks_of(layout, _routes_per_block(layout.brokers, options.engine), runner.workers),
+                path,
+                options,
+                layout,
+            )
+            report = work.report(runner, seconds)
             excerpts = checked.setdefault(path, {})
             if report.usable:
                 excerpts[path, layout.index] = Excerpt(layout.pieces, report)
     return checked
+
+
+def blocks_in_memory(
+    brokers: int, table: RecoveryTable, engine: EngineChoice, workers: int
+) -> list[tuple[range, range]]:
+    """Like `blocks_of`, for a table whose blocks may end after any destination."""
+    counts = np.bincount(table.to, minlength=brokers).tolist()
+    pieces = [RowGroup("", dest, 0, rows, dest, dest) for dest, rows in enumerate(counts)]
+    routes = min(_routes_per_block(brokers, engine), table.rows / (workers * ROUNDS))
+    return blocks_of(TableLayout(0, brokers, table.colours, tuple(pieces)), routes, workers)
+
+
+def _routes_per_block(brokers: int, engine: EngineChoice) -> float:
+    return max(TARGET / route_seconds(engine), brokers**2 / _PAIRS_PER_ROUTE)
 
 
 def blocks_of(layout: TableLayout, routes: float, workers: int) -> list[tuple[range, range]]:

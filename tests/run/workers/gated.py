@@ -1,13 +1,16 @@
-"""A job that shows which cluster workers run it, and holds their results back until the test is ready."""
+"""Runners and jobs that let a test see, copy or hold back the work of a divided check."""
 
 from __future__ import annotations
 
 import os
+import pickle
 import time
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from momlint.run.workers import ShardLimits
 from momlint.run.workers.lead import LeadJob, RunShares
 from momlint.run.workers.work import Runner, UnitFault, Work
 
@@ -54,3 +57,21 @@ class Watching:
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
         self.jobs.append(work)
         return self.runner.run(Gated(work, self.gate) if type(work) is self.gated else work, seconds)
+
+
+class Copying:
+    """A runner in this process that copies jobs and results as Spark does. Unit 0 of the job `failing` times out."""
+
+    def __init__(self, workers, failing=None):
+        self.workers = workers
+        self.units = Counter()
+        self._failing = failing
+
+    def run(self, work, seconds):
+        copied = pickle.loads(pickle.dumps(work))
+        name = type(work).__name__
+        self.units[name] += work.units
+        rows = [(unit, copied.run(unit)) for unit in range(work.units)]
+        if name == self._failing:
+            rows[0] = 0, copied.undecided(0, ShardLimits().deadline_passed())
+        return (pickle.loads(pickle.dumps(result)) for _, result in rows)

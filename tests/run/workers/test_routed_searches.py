@@ -3,8 +3,6 @@
 A brute force over all failure sets gives the state of each topic independently.
 """
 
-import pickle
-from collections import Counter
 from importlib import import_module
 from pathlib import Path
 from random import Random
@@ -28,6 +26,7 @@ from momlint.run.workers.spread import Parts
 from tests.analysers.routed.budgets.estates import random_estate
 from tests.reference.routed_answers import disconnected_topics, set_budgets
 from tests.reference.routed_generator import sound_topology
+from tests.run.workers.gated import Copying
 from tests.run.workers.reports import rendered
 from tests.support.budget import ALL, examples
 from tests.support.checking import check_files, lint_files
@@ -37,24 +36,6 @@ pytestmark = pytest.mark.usefixtures("empty_folder")
 #: All 2,000 inputs take about ten minutes, so a plain run checks a hundredth of them.
 SEEDS = 2000 if ALL else 20
 BUDGET_RULES = {"MOM601": "latency", "MOM602": "hops", "MOM604": None}
-
-
-class Copying:
-    """A runner in this process that copies jobs and results as Spark does. Unit 0 of the job `failing` times out."""
-
-    def __init__(self, workers, failing=None):
-        self.workers = workers
-        self.units = Counter()
-        self._failing = failing
-
-    def run(self, work, seconds):
-        copied = pickle.loads(pickle.dumps(work))
-        name = type(work).__name__
-        self.units[name] += work.units
-        rows = [(unit, copied.run(unit)) for unit in range(work.units)]
-        if name == self._failing:
-            rows[0] = 0, copied.undecided(0, ShardLimits().deadline_passed())
-        return (pickle.loads(pickle.dumps(result)) for _, result in rows)
 
 
 def sharded(runner, options):

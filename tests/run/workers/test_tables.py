@@ -15,12 +15,15 @@ import pytest
 from momlint.analysers.routed.overlay.excerpt import RowGroup
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.recovery import attach
-from momlint.lint import Options
+from momlint.lint import FleetServices, Options, merge
 from momlint.run.workers import tables
 from momlint.run.workers.columns import batch, rows
+from momlint.run.workers.files import check_on_worker
+from momlint.run.workers.spread import Parts
 from momlint.run.workers.tables import CheckBlocks, TableLayout, blocks_of
 from momlint.run.workers.work import UnitFault, Work
 from momlint.source.collector import collector_paused
+from tests.run.workers.gated import Copying
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import write_planned
 from tests.support.budget import examples
@@ -31,6 +34,8 @@ FILE = "planned.mom.yaml"
 
 class ThroughColumns:
     """Runs units in this process, and passes their results through Arrow columns. It loses the blocks in `lost`."""
+
+    is_remote = False
 
     def __init__(self, workers: int = 2, lost: Sequence[int] = ()) -> None:
         self.workers, self.lost = workers, lost
@@ -119,7 +124,13 @@ def test_blocks_give_the_same_report(seed: int) -> None:
         + [Options(), Options(engine="graph", sections=("transients",)), Options(select=("MOM4",))]
     )
     staged = check_files([FILE], options, ThroughColumns(rng.choice([1, 8])), least=0.0)
-    assert rendered(staged) == rendered(lint_files([FILE], options))
+    expected = rendered(lint_files([FILE], options))
+    assert rendered(staged) == expected
+    # The lead of a divided check sends the routes that it has read.
+    runner = Copying(rng.choice([1, 8]))
+    sent = check_on_worker(FILE, options, FleetServices(Parts(runner, least=0.0)))
+    assert rendered(merge([sent], options)) == expected
+    assert runner.units["CheckRoutes"] > 1
 
 
 RING = """\

@@ -128,6 +128,10 @@ class BlockReport:
         """Return whether the report gives the same findings as a check of the whole tables."""
         return self.readable and self.rebased <= MAX_EXPANDED
 
+    def needed_destinations(self, brokers: int) -> NDArray[np.bool_]:
+        """Mark the destinations whose routes the rules read (bool[N])."""
+        return np.isin(np.arange(brokers), np.union1d(self.faulty, self.consulted))
+
     @classmethod
     def joined(cls, parts: Sequence[BlockReport]) -> BlockReport:
         """Merge the reports of one or more blocks."""

@@ -79,6 +79,21 @@ class RecoveryTable:
         inside[run] = False
         return np.flatnonzero(inside).astype(np.int32)
 
+    def towards(self, is_held: NDArray[np.bool_]) -> RecoveryTable:
+        """Return the routes to the destinations in `is_held` (bool[N])."""
+        is_kept, lengths = is_held[self.to], np.diff(self.start)
+        return RecoveryTable(
+            self.colours,
+            broker=self.broker[is_kept],
+            to=self.to[is_kept],
+            via=self.via[is_kept],
+            inverted=self.inverted[is_kept],
+            start=starts_of(lengths[is_kept]),
+            listed=self.listed[np.repeat(is_kept, lengths)],
+            position=self.position[is_kept],
+            shared=int(np.count_nonzero(is_kept[self.rows - self.shared :])),
+        )
+
     def named_colours(self) -> NDArray[np.bool_]:
         """Return a mask (bool[C]) of the colours that have at least one route."""
         is_exception = np.repeat(self.inverted, np.diff(self.start))

@@ -16,17 +16,20 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
+    from momlint.analysers.interface import Request
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.analysers.routed.overlay.elements import Elements
+    from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.latency import Timings
+    from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
     from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, CutSearch, Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
     from momlint.analysers.solving.limits import SolverLimits
-    from momlint.model.topology.resolved import Tolerate
+    from momlint.model.topology.resolved import Tolerate, Topology
 
 
 Answer = TypeVar("Answer")
@@ -105,6 +108,10 @@ class Distributor(Protocol):
 
     def sweep(self, kind: SweepKind, timeout: float | None, overlay: Overlay) -> Sequence[SweepResult] | None:
         """Scan all blocks of destinations on the workers; see `momlint.analysers.routed.overlay.sweeps.sweep`."""
+        ...
+
+    def table_blocks(self, topology: Topology, table: RecoveryTable, request: Request) -> BlockReport | None:
+        """Check recovery tables in blocks on the workers; see `momlint.analysers.routed.stages.check_routes`."""
         ...
 
     def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:

@@ -8,8 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-import numpy as np
-
 from momlint.analysers.routed.overlay.excerpt import Excerpt
 from momlint.analysers.routed.overlay.super_tables import FileRows
 from momlint.analysers.routed.recovery.defaults import expand_defaults
@@ -56,7 +54,7 @@ def attach_recovery(
     brokers, colours = [broker.id for broker in topology.brokers], [colour.name for colour in topology.colours]
     held = None
     if excerpt is not None:
-        held = np.isin(np.arange(len(brokers)), np.union1d(excerpt.report.faulty, excerpt.report.consulted))
+        held = excerpt.report.needed_destinations(len(brokers))
         recovery = read_destinations(topology, excerpt.pieces, held)
     elif is_address(path):
         recovery = read_fetched(path, (fetched or {}).get(path), brokers, colours)
