@@ -48,9 +48,11 @@ def write(text: str, output: str | None = None) -> None:
         with _LINE.hidden():
             if _is_terminal(sys.stdout):
                 sys.stdout.write(_showable(text, sys.stdout.encoding or "utf-8"))
-            else:
+            elif hasattr(sys.stdout, "buffer"):
                 sys.stdout.flush()
                 sys.stdout.buffer.write(data)
+            else:  # A caller has redirected the output to a stream of text, such as `io.StringIO`.
+                sys.stdout.write(data.decode("utf-8"))
             sys.stdout.flush()
     except BrokenPipeError:
         # Python flushes again at exit. Send that output to the null device.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING
 
 from momlint.base.errors import UsageError
@@ -15,6 +16,8 @@ if TYPE_CHECKING:
 
 def serve() -> int:
     """Run the language server and return its exit code. Raise `UsageError` if the ``lsp`` extra is missing."""
+    if not hasattr(sys.stdout, "buffer"):  # The protocol counts bytes, so a stream of text cannot carry it.
+        raise UsageError("the language server needs a standard output that takes bytes")
     try:
         from momlint.tools.lsp.server import serve as serve_editor
     except ModuleNotFoundError as error:
