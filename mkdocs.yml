@@ -35,10 +35,10 @@ nav:
   - Topology files:
       - Build an estate: guides/build-an-estate.md
       - The language: reference/topology-files.md
+      - Failures: reference/failures.md
       - Products and uplinks: reference/products-in-designs.md
       - NATS and Kafka designs: reference/nats-and-kafka-designs.md
       - Rows and CSV files: reference/rows.md
-      - Check routes: routed/check-routes.md
       - Plan recovery tables: routed/plan-recovery-tables.md
       - Bridged topologies: reference/bridged-topologies.md
       - Compare with a deployment: guides/compare-with-a-design.md
@@ -127,6 +127,8 @@ nav:
       - Troubleshoot: guides/troubleshoot.md
   - Results:
       - Verdicts: reference/verdicts.md
+      - Assumptions: reference/assumptions.md
+      - Limits: reference/limits.md
       - Reports: reference/reports.md
       - Certificates: reference/certificates.md
       - Rules: rules/
@@ -136,9 +138,7 @@ nav:
       - Glossary: reference/glossary.md
   - Design:
       - Architecture: design/architecture.md
-      - Proofs: design/proofs.md
-      - Bridged checks: design/bridged-checks.md
-      - Large bridged estates: design/large-estates.md
+      - What Proved means: design/proofs.md
       - Divided checks: design/divided-checks.md
       - Broker models: design/broker-models.md
       - Dependencies: design/dependencies.md

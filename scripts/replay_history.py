@@ -9,7 +9,7 @@ With ``--base``, each commit is also compared with the one that was checked befo
 
 Only Git objects are read, so none of the repository's hooks, filters or scripts run. The script needs ``fork``.
 
-docs/accuracy.md counts the following replays. Semicolons separate runs, and a commit in several runs counts once.
+bench/accuracy/README.md counts these replays. Semicolons separate runs, and a commit in several runs counts once.
 
 - DiSSCo/dissco-core-deployment, 338 commits up to 744a105e5: `acceptance*`; `production*`; all other paths but
   `release`.

@@ -5,7 +5,7 @@
 Each commit of the first-parent history is checked against its parent, in a temporary clone. A check covers the folders
 of the commit's configuration files. The output has one tab-separated line for each finding.
 
-docs/accuracy.md counts the 300 commits up to each of these:
+To repeat the study, replay the 300 commits up to each of these:
 
 - utilitywarehouse/kafka-cluster-config, 4d28f108
 - DiSSCo/dissco-core-deployment, 744a105e

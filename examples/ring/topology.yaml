@@ -1,5 +1,5 @@
 # Four brokers in a ring. The example shows transient loops while brokers switch colours (docs/routed/plan-recovery-tables.md)
-# and the probability that a topic is delivered in time (docs/routed/check-routes.md).
+# and the probability that a topic is delivered in time (docs/reference/failures.md).
 #
 #   1---2
 #   |   |

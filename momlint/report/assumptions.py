@@ -169,6 +169,21 @@ _CLIENTS_BRIEFLY: Final[dict[str, str]] = {
     "client-confirms": "use confirms",
     "client-acknowledgement": "acknowledge",
 }
+#: The conditions whose sentence names the user's own objects, in general words.
+_IN_GENERAL: Final = {
+    ACCEPTED_EXEMPTIONS: "the routes of each accepted MOM506 need not deliver in its scenario",
+    "bound-objects": "applications declare the exchanges and queues that RabbitMQ bindings need and the files lack",
+    WRITTEN_ONLY: "the links and brokers that no configuration confirms work as the topology file says",
+}
+
+
+def known_conditions() -> dict[str, dict[str, str]]:
+    """Return the wording of every condition by its name, under the headings of the manual's table."""
+    return {
+        "Each link": {name: singular for name, (singular, _) in _CONDITIONS.items()},
+        "Each service": {name: singular for name, (singular, _) in _CLIENT_CONDITIONS.items()},
+        "The proof assumes that": dict(sorted((_OTHER_CONDITIONS | _RECOVERY_MODES | _IN_GENERAL).items())),
+    }
 
 
 def assumed_briefly(report: Report) -> str:

@@ -24,17 +24,12 @@ WALKTHROUGHS = [
 ]
 
 
-@pytest.mark.slow
-def test_the_readme_opens_with_the_file_that_its_first_command_checks_and_one_more_line(
-    here: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.chdir(CHECKOUT)
-    example = "examples/first/topology.yaml"
-    topology, _, set_up, *_ = steps(CHECKOUT / "README.md")
-    assert topology.body.splitlines()[:-1] == (CHECKOUT / example).read_text(encoding="utf-8").splitlines()
-    assert f"momlint check {example}" in set_up.body.splitlines()[0]
-    (verdict,) = re.findall("^Proved: .*", here("check", example).out, re.MULTILINE)
-    assert f"`{verdict}`" in (CHECKOUT / "README.md").read_text(encoding="utf-8")
+def test_the_first_screen_of_the_readme_has_the_commands_one_finding_and_a_proof() -> None:
+    set_up, _, finding, _, proof, *_ = steps(CHECKOUT / "README.md")
+    assert "momlint check examples/first/topology.yaml" in set_up.body.splitlines()[0]
+    assert len(re.findall("MOM[0-9]+ error", finding.body)) == 1
+    assert "\nProved: " in proof.body
+    assert proof.line <= 40
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""Edits that a new user makes in the README's topology file."""
+"""Edits that a new user makes in the topology file of the README's first command."""
 
 import re
 

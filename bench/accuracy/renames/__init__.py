@@ -1,1 +1,1 @@
-"""Measures MOM850 on public repositories. docs/accuracy.md has the results."""
+"""Measures MOM850 on public repositories. bench/accuracy/README.md has the results."""

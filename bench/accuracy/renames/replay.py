@@ -5,7 +5,7 @@
 Each commit of the first-parent history is compared with its parent. The rule needs a replaced mention, so only the
 commits that have one are checked out, in a temporary clone. No requirement is read.
 
-histories.tsv lists the replays of docs/accuracy.md, which use ``--commits 400``.
+histories.tsv lists the replays of bench/accuracy/README.md, which use ``--commits 400``.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ One JVM runs all brokers, in a network namespace that has only loopback. Each co
 there. The brokers keep their messages in memory. The test's client works inside the JVM and has every permission, so
 edits of acceptors and security settings affect only links.
 
-Edits leave the Compose file unchanged, and the image's start script does not run. docs/accuracy.md uses ``--patience
+Edits leave the Compose file unchanged, and the image's start script does not run. The published run uses ``--patience
 1.5``: a message is lost if it has not arrived after the brokers were idle for 1.5 seconds.
 """
 
