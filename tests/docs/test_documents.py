@@ -113,7 +113,7 @@ def test_the_language_pages_mention_every_key(part: str) -> None:
 
     schema = json_schema()
     properties = (schema if part == "TopologyFile" else schema["$defs"][part])["properties"]
-    names = ("topology-files.md", "bridged-topologies.md", "products-in-designs.md", "requirements.md")
+    names = ("topology-files.md", "failures.md", "bridged-topologies.md", "products-in-designs.md", "requirements.md")
     pages = (CHECKOUT / "docs" / "reference" / page for page in names)
     text = "".join(page.read_text(encoding="utf-8") for page in pages)
     prose = re.sub(r"``.*?``", "", _BLOCK.sub("", text), flags=re.DOTALL)
