@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+import momlint
 from bench.bench_estates import estate_text
 from momlint.analysers.bridged.deliveries import delivery
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
@@ -31,7 +32,7 @@ from momlint.analysers.bridged.search.following import Follower
 from momlint.lint import Options
 from tests.analysers.bridged.brute import published
 from tests.analysers.bridged.engines import topology_of
-from tests.analysers.bridged.estates import random_estate
+from tests.analysers.bridged.estates import HUBS, random_estate
 from tests.reference.bridged_topics import matches
 from tests.run.workers.reports import rendered
 from tests.support.budget import ALL
@@ -83,6 +84,74 @@ def test_one_requirement_for_many_agrees_with_brute_force(monkeypatch: pytest.Mo
         seen["one differs"] += len(normal.violated) % (len(estate["topics"]) // 2) != 0
     assert seen["grouped"] > count / 2
     assert seen["one differs"] > count / 20
+
+
+def with_dead_ends(rng: random.Random) -> dict[str, Any]:
+    """Return an estate whose hubs also feed two spurs. Each passes some topics on, and is the other's standby."""
+    estate = random_estate(rng)
+    estate["brokers"] |= {"s0": {}, "s1": {}}
+    for spur, other in (("s0", "s1"), ("s1", "s0")):
+        onward = [{"filter": rng.choice(["other/#", "other/#", "dn/0/#", "up/1/#"])}]
+        estate["links"].append({"from": rng.choice(HUBS), "to": spur, "alternatives": {spur: [other]}})
+        estate["links"].append({"from": spur, "to": rng.choice([*HUBS, "e0"]), "topics": onward})
+    estate["failures"]["colours"]["spur"] = ["s0", rng.choice(HUBS)]
+    return estate
+
+
+def test_outlines_without_dead_ends_change_no_result(monkeypatch: pytest.MonkeyPatch) -> None:
+    count, shortened = 2_000 if ALL else 15, 0
+    for seed in range(count):
+        estate = with_dead_ends(random.Random(seed))
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
+        _, expected, _ = results(estate)
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 0)
+        assert results(estate)[1] == expected, seed
+        relay = relay_of(topology_of(json.dumps(estate)))
+        outlines = filter(None, map(Outlines(relay).of, requirements_of(relay)))
+        shortened += any(relay.numbers["s0"] not in outline.parts for outline in outlines)
+    assert shortened > count / 5
+
+
+def stations(count: int) -> str:
+    """Return a topology in which every station receives the commands for all stations."""
+    return f"""
+momlint: 1
+brokers:
+  "hub-{{n}}": {{for_each: {{n: 1..4}}}}
+  "station-{{n}}": {{for_each: {{n: 1..{count}}}, transit: false}}
+  control: {{transit: false}}
+  archive: {{transit: false}}
+links:
+  - {{between: ["station-*", hub-1], alternatives: {{hub-1: [hub-2, hub-3, hub-4]}}}}
+  - {{between: ["hub-*", control]}}
+  - {{between: ["hub-*", archive]}}
+topics:
+  "data/#": {{publishers: ["station-*"], subscribers: [control, archive]}}
+  "command/{{n}}": {{publishers: [control], subscribers: ["station-{{n}}"]}}
+failures: {{tolerate: {{brokers: 3, among: ["hub-*"]}}}}
+routing: {{product: mosquitto}}
+"""
+
+
+def test_the_outline_of_a_command_omits_the_other_stations() -> None:
+    outcomes = Outcomes(relay_of(topology_of(stations(150))))
+    groups = outcomes.outlines.groups(requirements_of(outcomes.relay), Scenario(outcomes.relay, ()))
+    assert sorted(map(len, groups)) == [1, 150]
+
+
+@pytest.mark.parametrize("has_duplicates", [False, True])
+def test_few_failures_are_replayed_in_place_of_a_query_about_classes(
+    has_duplicates: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = stations(3)
+    if has_duplicates:
+        text = text.replace("topics:", "  - {from: hub-3, to: hub-4, topics: [data/#]}\ntopics:")
+    by_classes = momlint.check_text(text, "topology.yaml")
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.queries.REFINE_UP_TO", 0)
+    monkeypatch.delattr("momlint.analysers.bridged.failure_search.smt_graphs.Graphs.copies_of_classes")
+    replayed = momlint.check_text(text, "topology.yaml")
+    assert (replayed.findings, replayed.failures) == (by_classes.findings, by_classes.failures)
+    assert any(finding.code == "MOM804" for finding in replayed.findings) == has_duplicates
 
 
 def test_the_solver_finds_every_failure_although_it_asks_about_one_for_many(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,10 +10,16 @@ from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condit
 from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
 from momlint.analysers.bridged.failure_search.smt_tolerance import ToleranceQuery
 from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import FailureUnit, failover_targets_of, movable_brokers
+from momlint.analysers.bridged.model.scenarios import FailureUnit, failover_targets_of, movable_brokers, tolerance_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.model.topology.takeover import ROLES
+
+#: The solver follows topic classes over about this many links in all, even if the failures are few.
+REFINE_UP_TO = 5_000
+#: The graph engine may search this many failures for loops and duplicates in place of a larger query.
+_FEW_REPLAYS = 32
 
 
 class Faults(NamedTuple):
@@ -43,6 +49,8 @@ class SuspectCriteria(NamedTuple):
     spares_leaves: bool = True
     #: Whether MOM510 counts as a violation.
     with_cuts: bool = True
+    #: Whether the solver follows topic classes to rule out a loop or duplicate that the ports show.
+    refines_faults: bool = True
 
     def is_spared(self, outcomes: Outcomes, unit: FailureUnit) -> bool:
         """Return whether a unit need not fail. A leaf that nothing takes over only exempts its own clients."""
@@ -60,6 +68,18 @@ def add_port_faults(query: ToleranceQuery) -> None:
     """Add the graphs of loops and duplicates between ports. They may have faults that no topic has."""
     graphs = Graphs(query.model)
     query.copies, query.connections = graphs.copies_between_ports(), graphs.connections
+
+
+def are_cheaper_to_replay(outcomes: Outcomes) -> bool:
+    """Return whether a search of each failure whose ports show a fault costs less than `refine_faults`.
+
+    That query follows each published filter over each link that has no prefix to stop it, and over its standbys.
+    """
+    relay = outcomes.relay
+    if outcomes.engine != "auto" or tolerance_of(relay).failures > _FEW_REPLAYS:
+        return False
+    open_arcs = sum(any(not prefix_of(entry.pattern) for entry in arc.entries) for arc in relay.arcs)
+    return open_arcs * len({need.pattern for need in relay.published}) > REFINE_UP_TO
 
 
 def refine_faults(query: ToleranceQuery) -> bool:

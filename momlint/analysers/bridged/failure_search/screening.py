@@ -222,7 +222,7 @@ class Screening:
         # Only a class shows which copies belong to a known loop.
         if not query.copies or not (known.looping or has_fault()):
             return False
-        return not refine_faults(query) or has_fault()
+        return not (self._criteria.refines_faults and refine_faults(query)) or has_fault()
 
     def _open(self, task: ScreeningTask, query: ToleranceQuery) -> SolverSession:
         """Load a query, and restrict it to the failures whose first unit is in the share of a task."""

@@ -236,7 +236,8 @@ class Suspects:
         if has_faults:
             add_port_faults(query)
             query.faults_need = conditions.every((moves, model.first_picks))
-            self._outcomes.applied["failures between ports"] += not refine_faults(query)
+            is_refined = self._question.refines_faults and refine_faults(query)
+            self._outcomes.applied["failures between ports"] += not is_refined
         for goal, name in goals.names.items():
             needs = is_searched.get(goal.code) or conditions.some((may_lose, moves))
             query.goals[name] = conditions.every((needs, goals.needs.get(name, ALWAYS)))

@@ -75,8 +75,8 @@ class Exempt:
 class ScenarioExemptions:
     """The exemptions of one scenario. `sources` holds the set of brokers from which links lead to each broker."""
 
-    def __init__(self, scenario: Scenario) -> None:
-        self.sources = _sources(scenario.relay)
+    def __init__(self, scenario: Scenario, sources: Mapping[int, int] | None = None) -> None:
+        self.sources = _sources(scenario.relay) if sources is None else sources
         self._scenario = scenario
         self._down = bit_set(scenario.down)
         self._stranded_publishers = _without_target(scenario.moved.publishers)
@@ -93,26 +93,32 @@ class ScenarioExemptions:
 
     def count(self, all_routes: Iterable[RequiredRoutes]) -> Exempt:
         """Count the exempt routes."""
+        return self.count_among((routes, subscriber) for routes in all_routes for subscriber in routes.subscribers)
+
+    def may_exempt(self, routes: RequiredRoutes, subscriber: Subscriber) -> bool:
+        """Return whether a subscriber's broker has failed, or lacks a chain of links from one of its publishers."""
+        return bool(routes.publishers & ~self.sources[subscriber.broker]) or subscriber.broker in self._scenario.down
+
+    def count_among(self, selected: Iterable[tuple[RequiredRoutes, Subscriber]]) -> Exempt:
+        """Like `count`, for the routes to some of their subscribers."""
         exempt, moved = Exempt(), self._scenario.moved
-        for routes in all_routes:
-            for subscriber in routes.subscribers:
-                publishers = routes.publishers
-                if not (publishers & ~self.sources[subscriber.broker] or self._down >> subscriber.broker & 1):
-                    continue
-                lost, required = self.split(publishers, subscriber)
-                # A pair within one broker is not counted, but it is required once a split failover separates it.
-                if routes.omits_local(subscriber):
-                    lost &= ~(1 << subscriber.broker)
-                successor = subscriber.moved(moved.subscribers)
-                if lost:
-                    exempt.routes[routes.key] += lost.bit_count()
-                    exempt.listed.append((routes.owner, lost, subscriber))
-                    exempt.stranded += (lost if successor is None else lost & self._stranded_publishers).bit_count()
-                if successor is not None and (served := lost & ~self._stranded_publishers):
-                    exempt.cut.append((routes.owner, served, subscriber))
-                if required and successor is not None:
-                    end = routes.owner, successor.broker
-                    exempt.moved[end] = exempt.moved.get(end, 0) | required
+        for routes, subscriber in selected:
+            if not self.may_exempt(routes, subscriber):
+                continue
+            lost, required = self.split(routes.publishers, subscriber)
+            # A pair within one broker is not counted, but it is required once a split failover separates it.
+            if routes.omits_local(subscriber):
+                lost &= ~(1 << subscriber.broker)
+            successor = subscriber.moved(moved.subscribers)
+            if lost:
+                exempt.routes[routes.key] += lost.bit_count()
+                exempt.listed.append((routes.owner, lost, subscriber))
+                exempt.stranded += (lost if successor is None else lost & self._stranded_publishers).bit_count()
+            if successor is not None and (served := lost & ~self._stranded_publishers):
+                exempt.cut.append((routes.owner, served, subscriber))
+            if required and successor is not None:
+                end = routes.owner, successor.broker
+                exempt.moved[end] = exempt.moved.get(end, 0) | required
         return exempt
 
     def stranded_ends(self, all_routes: Iterable[RequiredRoutes]) -> list[str]:

@@ -16,10 +16,11 @@ from itertools import islice
 from typing import Protocol
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria
+from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria, are_cheaper_to_replay
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_goals import ViolationGoal, Violations, violations_of
 from momlint.analysers.bridged.failure_search.suspects import LOSS_CODES, Suspects, are_few
+from momlint.analysers.bridged.fault_tolerance.bases import Bases
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import FaultPreview, ScenarioPreview, counting_apart
 from momlint.analysers.bridged.fault_tolerance.single_failures import NormalDeliveries, Shortcuts
@@ -88,6 +89,7 @@ class Failures:
         self._pruner = outcomes.pruner
         self._failovers = Failovers(outcomes, self._pruner, looping, duplicating, topology)
         self._survival = Survival(outcomes, self._pruner, verdict, reported, ledger)
+        self._bases = Bases(outcomes, self.colours, self._survival, self._failovers)
         #: The failures of the colours that were checked without disconnecting a route.
         self._decided: set[object] = set()
         #: The requirements that the search of the tolerated failures must decide.
@@ -157,12 +159,12 @@ class Failures:
     def _preview(self, scenario: Scenario) -> ScenarioPreview:
         survival, known = self._survival, Faults(*self._failovers.reported)
         with counting_apart(self._outcomes) as queries:
-            drafts = self._failovers.faults(scenario)
+            drafts = self._bases.faults(scenario)
         faults = FaultPreview(drafts, known, Faults(*self._failovers.reported), queries)
         causes, drafts, violations = survival.causes, [], Violations()
         with counting_apart(self._outcomes) as queries:
             if scenario.colour is not None:
-                drafts = survival.in_colour(scenario)
+                drafts = self._bases.in_colour(scenario)
             else:
                 drafts, violations = self._replay(scenario)
         return ScenarioPreview(
@@ -174,7 +176,7 @@ class Failures:
         known = Faults(*self._failovers.reported)
         drafts = None if preview is None else preview.faults.drafts_given(known)
         if preview is None or drafts is None:
-            self.drafts += self._failovers.faults(scenario)
+            self.drafts += self._bases.faults(scenario)
             return
         found = preview.faults
         self.drafts += drafts
@@ -193,7 +195,7 @@ class Failures:
         scenario = replace(declared)  # this copy caches the topology, which is then freed
         self._survival.undecided.clear()
         self._add_faults(scenario, preview)
-        self.drafts += self._survival.in_colour(scenario) if preview is None else self._adopt(preview)
+        self.drafts += self._bases.in_colour(scenario) if preview is None else self._adopt(preview)
         if self._survival.undecided:
             self._leave_undecided(subject)
         elif not self._survival.has_disconnected:
@@ -217,7 +219,8 @@ class Failures:
         # A failure matters only if it can break a requirement, or move messages to another link or broker.
         if not (self._open_requirements or has_parallels or movable_brokers(relay) or relay.topology.takeover):
             return True
-        question = SuspectCriteria(self._open_requirements, survival.normal, known=Faults(*self._failovers.reported))
+        known, refines = Faults(*self._failovers.reported), not are_cheaper_to_replay(self._outcomes)
+        question = SuspectCriteria(self._open_requirements, survival.normal, known=known, refines_faults=refines)
         suspects = Suspects(self._outcomes, question, spread)
         try:
             self._search(suspects, spread)

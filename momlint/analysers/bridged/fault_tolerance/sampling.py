@@ -37,8 +37,12 @@ class Sampler:
 
     def near(self, affected: set[int] | None) -> Iterator[Requirement]:
         """Yield the requirements that name an affected broker."""
-        for number, requirement in enumerate(self._requirements):
-            if affected is None or any(self._near_ends(number, affected)):
+        if affected is None:
+            yield from self._requirements
+            return
+        for requirement, (senders, receivers) in zip(self._requirements, self._ends, strict=True):
+            has_near_end = not (affected.isdisjoint(senders) and affected.isdisjoint(receivers))
+            if has_near_end or (requirement.never and _share_any(affected, requirement.never)):
                 yield requirement
 
     def traffic(self, number: int, scenario: Scenario) -> TrafficEnds:

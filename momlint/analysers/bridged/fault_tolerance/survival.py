@@ -155,12 +155,32 @@ class Survival:
         if not self.requirements and not self._subscription_routes:
             return []
         connected = RequiredPublishers(scenario, self.requirements)
-        exemptions, routes = connected.exemptions, [*self._entry_routes, *self._subscription_routes]
-        exempt = exemptions.count(routes)
-        drafts = [
-            *requirement_drafts(self._violations(scenario, self.requirements, connected)),
-            *self._forbidden_takeovers(scenario),
-        ]
+        exempt = connected.exemptions.count(self.all_routes)
+        drafts = requirement_drafts(self._violations(scenario, self.requirements, connected))
+        return self._colour_findings(scenario, drafts, connected.exemptions, exempt)
+
+    def may_violate(self, scenario: Scenario) -> bool:
+        """Return False if each requirement is known to gain no violation in a colour. This records nothing."""
+        connected, requirements = RequiredPublishers(scenario, self.requirements), self.requirements
+        earlier, self.undecided = self.undecided, []
+        try:
+            first = self._check(scenario, requirements, connected)
+            verdict = self._in_every_way(scenario, first, requirements, connected)
+            return bool(verdict.violated or self.undecided or any(self._forbidden_moves(scenario)))
+        finally:
+            self.undecided = earlier
+
+    def in_harmless_colour(self, scenario: Scenario, exemptions: ScenarioExemptions, exempt: Exempt) -> list[Draft]:
+        """Like `in_colour`, for a colour that is known to violate no requirement."""
+        if not self.requirements and not self._subscription_routes:
+            return []
+        return self._colour_findings(scenario, [], exemptions, exempt)
+
+    def _colour_findings(
+        self, scenario: Scenario, violations: Iterable[Draft], exemptions: ScenarioExemptions, exempt: Exempt
+    ) -> list[Draft]:
+        """Record the exempt routes of a colour, and return its new `violations` with its other findings."""
+        routes, drafts = self.all_routes, [*violations, *self._forbidden_takeovers(scenario)]
         if self._subscription_routes and self._relay.publishes_anything:
             after = self._outcomes.of(scenario.working)
             after.find_faults()
@@ -192,7 +212,12 @@ class Survival:
 
     @cached_property
     def _route_count(self) -> int:
-        return sum(routes.size for routes in (*self._entry_routes, *self._subscription_routes))
+        return sum(routes.size for routes in self.all_routes)
+
+    @cached_property
+    def all_routes(self) -> list[RequiredRoutes]:
+        """Return the routes of the entries of ``topics``, and then those of the subscriptions."""
+        return [*self._entry_routes, *self._subscription_routes]
 
     def record_colour(self, scenario: Scenario) -> None:
         """Like `in_colour`, but only fill the ledger, and only for the requirements."""
@@ -211,7 +236,7 @@ class Survival:
         tolerance = tolerance_of(self._relay)
         if not tolerance.stops_brokers:
             return []
-        all_routes = [*self._entry_routes, *(self._subscription_routes if with_subscriptions else ())]
+        all_routes = self.all_routes if with_subscriptions else self._entry_routes
         exempt = exempt_when_tolerated(all_routes, tolerance)
         self.ledger.exempt.update(exempt)
         if exempt.total():

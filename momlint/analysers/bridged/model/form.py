@@ -244,6 +244,11 @@ class Relay:
         return [index if broker.part_of is None else homes.get(index, broker.part_of) for index, broker in brokers]
 
     @cached_property
+    def has_hosted(self) -> bool:
+        """Return whether any broker is a virtual host, an account or an internal step of another."""
+        return any(broker.host is not None or broker.part_of is not None for broker in self.topology.brokers)
+
+    @cached_property
     def streams_at(self) -> dict[int, list[int]]:
         """Return the internal steps of each broker that store messages."""
         nodes = {store.node for cluster in self.topology.clusters for store in cluster.stores}

@@ -175,9 +175,8 @@ class Scenario:
             relay = replace(relay, homes=tuple((node, home) for node, home in self.homes.items() if home is not None))
         if not self.moved.has_takeover:
             return relay
-        published = tuple(self._taken_over(need, "publishers") for need in normal.published)
-        wanted = tuple(self._taken_over(need, "subscribers") for need in normal.wanted)
-        return replace(relay, published=published, wanted=wanted)
+        published = self._taken_over(normal.published, "publishers")
+        return replace(relay, published=published, wanted=self._taken_over(normal.wanted, "subscribers"))
 
     @cached_property
     def working(self) -> Relay:
@@ -250,10 +249,14 @@ class Scenario:
     def _first_up(self, brokers: Iterable[int]) -> int | None:
         return next((broker for broker in brokers if broker not in self.down), None)
 
-    def _taken_over(self, need: Need, role: Role) -> Need:
-        # A binding is part of the failed broker's configuration, so it does not move.
-        target = None if need.local or need.pattern is None else self.moved.of(role).get(need.broker)
-        return need if target is None else self.normal.as_called(need, target)._replace(broker=target)
+    def _taken_over(self, needs: Sequence[Need], role: Role) -> tuple[Need, ...]:
+        targets, moved = self.moved.of(role), [*needs]
+        for number, need in enumerate(needs):
+            target = targets.get(need.broker)
+            # A binding is part of the failed broker's configuration, so it does not move.
+            if target is not None and not need.local and need.pattern is not None:
+                moved[number] = self.normal.as_called(need, target)._replace(broker=target)
+        return tuple(moved)
 
 
 def _has_pick(link: Link, way: Way) -> bool:
@@ -384,7 +387,8 @@ def scenario_of(
     """Return the scenario in which some links, brokers and members fail. A link fails with its whole connection."""
     membership = relay.membership
     floating = membership.floating
-    down: Sequence[int] = [node for node in relay.topology.with_hosted(brokers) if node not in floating]
+    nodes = relay.topology.with_hosted(brokers) if relay.has_hosted else sorted(set(brokers))
+    down: Sequence[int] = [node for node in nodes if node not in floating]
     if members:
         down, members = membership.failing(down, members)
     # A floating node needs an element only if it fails apart from its members.

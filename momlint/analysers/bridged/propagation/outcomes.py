@@ -137,7 +137,7 @@ class Outcomes:
     @cached_property
     def outlines(self) -> Outlines:
         """Return the outlines of the requirements, which all checks of requirements and failures share."""
-        return Outlines(self.relay)
+        return Outlines(self.relay, self.pruner.leaves)
 
     @cached_property
     def ways(self) -> Ways:

@@ -7,20 +7,24 @@ The *outline* of a requirement lists every link that its topics may cross, in an
 connections and prefixes in the order in which they appear, and keeps of each filter only the part after the prefix.
 Requirements with equal outlines have corresponding violations if the same numbered brokers and connections fail, and
 their links pick the same numbered brokers.
+
+Unless the requirement has ``never``, its outline omits the *dead ends*: the links to brokers that neither serve one of
+its subscribers nor forward its topics. A command for one station then has a small outline, although every station
+receives it.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable
-from functools import cached_property, lru_cache
-from typing import NamedTuple, TypeVar
+from collections.abc import Callable, Collection, Hashable, Iterable
+from functools import cached_property
+from typing import NamedTuple, TypeAlias, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
 from momlint.analysers.bridged.model.delays import is_timed, processing_time
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
 from momlint.analysers.bridged.model.picks import preferred
-from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, overlap, prefix_of
 from momlint.analysers.bridged.model.requirements import Binding, Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, failover_targets_of
 from momlint.model.facts.choices import AddressChoice
@@ -28,6 +32,8 @@ from momlint.model.facts.choices import AddressChoice
 #: A requirement has no outline if it has more routes than this, or if its topics meet more filters.
 MAX_ROUTES, MAX_FILTERS = 100, 400
 _Key = TypeVar("_Key", bound=Hashable)
+#: Some filters, each with the number of its arc.
+_Filters: TypeAlias = list[tuple[int, ArcFilter]]
 
 
 class Outline(NamedTuple):
@@ -42,13 +48,14 @@ class Outline(NamedTuple):
 
 
 class Outlines:
-    """The outlines of the requirements of one topology."""
+    """The outlines of the requirements of one topology. `leaves` are brokers that forward nothing (see `pruning`)."""
 
-    def __init__(self, relay: Relay) -> None:
+    def __init__(self, relay: Relay, leaves: Collection[int] = ()) -> None:
         self._relay = relay
+        self._leaves = leaves
         self._by_key: dict[str, Outline | None] = {}
         self._numbers: dict[Hashable, int] = {}
-        self._filters_at: dict[int, tuple[list[tuple[int, ArcFilter]], PrefixIndex]] = {}
+        self._filters_at: dict[tuple[int, bool], tuple[_Filters, PrefixIndex]] = {}
 
     def groups(
         self,
@@ -106,8 +113,10 @@ class Outlines:
             servers = (publisher, *failover_targets_of(relay, publisher, "publishers"))
             rows.append(tuple([parts[server] for server in servers]))
             places += [(server, start) for server in servers]
+        receivers: dict[int, None] = {}
         for subscriber in requirement.subscribers:
             servers = (subscriber.broker, *failover_targets_of(relay, subscriber.broker, "subscribers"))
+            receivers.update(dict.fromkeys(servers))
             rows.append(
                 (
                     tuple([parts[server] for server in servers]),
@@ -120,12 +129,15 @@ class Outlines:
         for broker, prefix in places:
             # The first prefix is the published one, so its number shows whether a topic arrives unchanged.
             rows.append((parts[broker], prefixes[prefix], arriving and _rest(arriving, prefix, separator)))
-            candidates, index = self._filters_of(broker)
-            positions = index.along(prefix)
-            filters += len(positions)
+            if requirement.never:
+                candidates = self._filters_along(broker, prefix, with_leaves=True)
+            else:
+                candidates = self._filters_towards(receivers, broker, prefix)
+                candidates = [pair for pair in candidates if not self._is_dead_end(pair[0], prefix, receivers)]
+            filters += len(candidates)
             if filters > MAX_FILTERS:
                 raise TooLarge
-            for number, entry in map(candidates.__getitem__, positions):
+            for number, entry in candidates:
                 if has_times:
                     rows.append(relay.arcs[number].latency_ms)
                 rest = entry.pattern and _rest(entry.pattern, prefix, separator)
@@ -179,13 +191,54 @@ class Outlines:
                 arcs_from[tail].append(number)
         return arcs_from
 
-    def _filters_of(self, broker: int) -> tuple[list[tuple[int, ArcFilter]], PrefixIndex]:
-        """Return the filters of `_arcs_from` with their arcs, and an index of their positions."""
-        if broker not in self._filters_at:
-            arcs = self._relay.arcs
-            filters = [(number, entry) for number in self._arcs_from[broker] for entry in arcs[number].entries]
-            self._filters_at[broker] = filters, PrefixIndex(prefix_of(entry.pattern) for _, entry in filters)
-        return self._filters_at[broker]
+    @cached_property
+    def _filters_to_leaves(self) -> dict[tuple[int, int], _Filters]:
+        """Return the filters of `_arcs_from` that lead to a leaf, by their broker and that leaf."""
+        filters: dict[tuple[int, int], _Filters] = {}
+        for broker, numbers in self._arcs_from.items():
+            for number in numbers:
+                arc = self._relay.arcs[number]
+                if arc.head in self._leaves:
+                    filters.setdefault((broker, arc.head), []).extend((number, entry) for entry in arc.entries)
+        return filters
+
+    def _filters_along(self, broker: int, prefix: Tokens, *, with_leaves: bool) -> _Filters:
+        """Return the filters of `_arcs_from` that may match a topic with a prefix."""
+        if (broker, with_leaves) not in self._filters_at:
+            arcs, filters = self._relay.arcs, []
+            for number in self._arcs_from[broker]:
+                if with_leaves or arcs[number].head not in self._leaves:
+                    filters += [(number, entry) for entry in arcs[number].entries]
+            index = PrefixIndex(prefix_of(entry.pattern) for _, entry in filters)
+            self._filters_at[broker, with_leaves] = filters, index
+        filters, index = self._filters_at[broker, with_leaves]
+        return [filters[position] for position in index.along(prefix)]
+
+    def _filters_towards(self, receivers: Iterable[int], broker: int, prefix: Tokens) -> _Filters:
+        """Like `_filters_along`, without the filters that lead to other leaves than the `receivers`."""
+        filters = self._filters_along(broker, prefix, with_leaves=False)
+        for receiver in receivers:
+            for number, entry in self._filters_to_leaves.get((broker, receiver), ()):
+                if overlap(prefix_of(entry.pattern), prefix):
+                    filters.append((number, entry))
+        return filters
+
+    def _is_dead_end(self, number: int, prefix: Tokens, receivers: Collection[int]) -> bool:
+        """Return whether the topics with a prefix stop after an arc in every failure, and miss the `receivers`."""
+        relay = self._relay
+        # Even a copy that stops at a deduplicating broker can displace another.
+        if relay.has_deduplication or number in self._renaming_arcs:
+            return False
+        _, heads, _ = self._arcs[number]
+        for head in heads:
+            if head in receivers or relay.owners[head] != head or self._filters_towards(receivers, head, prefix):
+                return False
+        return True
+
+    @cached_property
+    def _renaming_arcs(self) -> set[int]:
+        arcs = enumerate(self._relay.arcs)
+        return {number for number, arc in arcs for entry in arc.entries if entry.strip or entry.add or entry.whole}
 
 
 def _positions(relay: Relay, arc: Arc, choice: AddressChoice, ends: list[int]) -> Hashable:
@@ -203,12 +256,16 @@ class _Numbering(dict[_Key, int]):
         return number
 
 
-@lru_cache(maxsize=MAX_FILTERS)  # One outline meets the same filter at many brokers.
 def _rest(pattern: Pattern, prefix: Tokens, separator: str) -> Hashable:
-    """Return the automaton of a filter after it has read a prefix, or ``()`` if it matches nothing more."""
+    """Return the automaton of a filter after it has read a prefix.
+
+    That is True if it matches every topic with the prefix, and ``()`` if it matches none.
+    """
     literal = prefix_of(pattern)
     if not overlap(literal, prefix):
         return ()
+    if len(literal) <= len(prefix) and is_subtree(pattern):
+        return True
     # Skip the shared literals, except the last. Its step adds the positions that need no further token.
     skipped = max(0, min(len(literal), len(prefix)) - 1)
     places = frozenset([skipped]) if skipped else pattern.start()

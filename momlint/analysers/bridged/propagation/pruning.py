@@ -156,7 +156,7 @@ class Pruner:
         relay = self._relay
         return processing_time(relay, leaf), *(relay.arcs[number].latency_ms for number in self._arcs_at[leaf])
 
-    def changes(self, leaf: int, scenario: Scenario) -> Hashable:
+    def changes(self, leaf: int, scenario: Scenario) -> tuple[int | None, ...]:
         """Return the neighbour at the other end of each arc of a leaf in a scenario, or None if the arc has failed."""
         arcs = (scenario.changed.get(number, self._relay.arcs[number]) for number in self._arcs_at[leaf])
         neighbours: list[int | None] = []
