@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
 #: The value of each variable, by its name without braces.
@@ -30,7 +31,17 @@ def substitute(text: str, bindings: Bindings) -> str:
     """Return a text with values in place of the bound variables. Other braces stay."""
     if "{" not in text:
         return text
-    return VARIABLE.sub(lambda variable: bindings.get(variable[1], variable[0]), text)
+    result, variables = _parsed(text)
+    for name, following in variables:
+        result += bindings.get(name, f"{{{name}}}") + following
+    return result
+
+
+@lru_cache(maxsize=1_000)  # Each row of a table fills the same texts.
+def _parsed(text: str) -> tuple[str, tuple[tuple[str, str], ...]]:
+    """Return the text before the first variable, and each variable with the text that follows it."""
+    first, *rest = VARIABLE.split(text)
+    return first, tuple(zip(rest[::2], rest[1::2], strict=True))
 
 
 class NamePattern(NamedTuple):

@@ -63,7 +63,7 @@ def _declared_links(loaded: LoadedTopology, network: Network) -> int:
     """Count the links that a topology file adds to the broker configuration."""
     assert loaded.topology is not None
     configured = {file for broker in network.brokers.values() for file, _ in broker.texts}
-    return sum(loaded.locate(link.place)[0] not in configured for link in loaded.topology.links)
+    return sum(loaded.file_of(link.place) not in configured for link in loaded.topology.links)
 
 
 def assumed_for_run(proof: Proof, summary: Summary) -> tuple[Assumption, ...]:

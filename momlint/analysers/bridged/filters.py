@@ -17,6 +17,7 @@ from typing import Final
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, begins, exactly, whole
 from momlint.analysers.bridged.model.form import ArcFilter, Need, Relay
+from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.scenarios import failover_targets_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.usage import FilterUsage
@@ -290,7 +291,7 @@ def misdirected(outcomes: Outcomes, locate: Callable[[Place], object] = lambda p
                 names = written_filter.strip.rstrip(separator), written_filter.strip
                 bare = [relay.language.tokens(name, written_filter.syntax) for name in names]
                 cut = tuple(whole(pattern) for pattern in (*begun, *map(exactly, bare)))
-                example = sets.example(Constrained((whole(entry.pattern),), cut))
+                example = None if _always_strips(entry) else sets.example(Constrained((whole(entry.pattern),), cut))
                 if example is not None:
                     reported.add(entry.place)
                     topic = relay.language.text(example)
@@ -308,6 +309,12 @@ def misdirected(outcomes: Outcomes, locate: Callable[[Place], object] = lambda p
                     if not draft.noted or line not in noted:
                         noted.add(line)
                         yield draft
+
+
+def _always_strips(entry: ArcFilter) -> bool:
+    """Return True if the literal start of a filter has the stripped prefix, and more after it."""
+    literal, length = prefix_of(entry.pattern), len(entry.strip)
+    return 0 < length < len(literal) and literal[:length] == entry.strip
 
 
 class _Parents:

@@ -119,6 +119,11 @@ class LoadedTopology:
             span = inside(node, source.lines, *place.within) or span
         return source.file, span, tuple(located.via)
 
+    def file_of(self, place: Place) -> str:
+        """Return the file that `locate` finds. This needs no nodes, which a generated document builds on demand."""
+        cell = self.origins.cell_of(place) or place.setting
+        return self.documents[self.origins.written(place).document][0].file if cell is None else cell[0]
+
     def entry_of_row(self, place: Place) -> Related | None:
         """Return the written entry behind a place that `locate` finds in a row."""
         return Related(*self.locate_entry(place)[:2], USED_BY_ENTRY) if self.origins.cell_of(place) else None

@@ -72,12 +72,16 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
         workspace = description.workspace
     read_again = partial(_read, deployment, workspace, skip_optional=skip_optional)
     read = read_again({}, widen=False)
+    #: The parts that the facts were read from, if the facts change none of them. They are then joined only once.
+    unchanged: list[DeploymentPart] | None = None
     if description is not None and description.has_facts:
         parts = _parts(deployment, read, None, description)
         description.match_names(parts, deployment.peers)
         if description.names:
             parts = _parts(deployment, read, None, description)
         facts = description.read_facts(parts, deployment.peers)
+        if facts.peers == tuple(deployment.peers):
+            unchanged = parts
         deployment, versions = deployment._replace(peers=facts.peers), facts.versions
         redirects_clients = bool(facts.hosts and deployment.clients)
         if redirects_clients:
@@ -88,14 +92,14 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
             deployment = deployment._replace(clients=tuple(clients))
             read_again = partial(_read, deployment, workspace, skip_optional=skip_optional)
         if versions or redirects_clients:
-            read = read_again(versions, widen=False)
+            read, unchanged = read_again(versions, widen=False), None
 
     def assuming(assumption: Assumption) -> Opened:
         # Only the readers know which filters are unknown. The other hypotheses link the same brokers again.
         brokers = read_again(versions, widen=True) if assumption in WIDENING else read
-        return _open(deployment, workspace, brokers, description, assumption)
+        return _open(deployment, workspace, brokers, description, _parts(deployment, brokers, assumption, description))
 
-    opened = _open(deployment, workspace, read, description, None)
+    opened = _open(deployment, workspace, read, description, unchanged or _parts(deployment, read, None, description))
     opened.assuming = assuming
     if not skip_optional and any(map(has_optional_fragments, read.projects)):
         opened.without_optional = partial(open_deployment, deployment, workspace, skip_optional=True)
@@ -149,15 +153,14 @@ def _open(
     workspace: Workspace,
     read: _Read,
     description: Description | None,
-    assumption: Assumption | None,
+    plain: Sequence[DeploymentPart],
 ) -> Opened:
-    """Build a topology for each part of a deployment.
+    """Build a topology for each of the `plain` parts of a deployment.
 
     The entries for the packaging files and for the `description` follow these topologies.
     """
     brokers = [*read.brokers, *(visitor.application.owner for visitor in read.visitors)]
     projects = [*read.client_projects, *read.projects]
-    plain = _parts(deployment, read, assumption, description)
     # Each topology, with the documents of the topology file that apply to it.
     shares = (
         description.shares(plain, deployment.workload_names) if description else [(part.joined, None) for part in plain]

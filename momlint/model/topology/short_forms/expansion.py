@@ -30,6 +30,10 @@ MAX_NAMED_ENTRIES = 100_000
 def substituted(value: T, bindings: Bindings) -> T:
     """Return a validated value with the bound variables replaced in every string. Unchanged parts are shared."""
     result: Any = value
+    if value is None:
+        return value
+    if type(value) is str:
+        return substitute(result, bindings)  # type: ignore[return-value]
     if isinstance(value, SelectorList):
         result = SelectorList(substituted(item, bindings) for item in value.items)
     elif isinstance(value, CompoundSelector):
