@@ -1,4 +1,4 @@
-"""The files that 0bdd97a0 wrote for an estate with leaves keep their effect."""
+"""The files that earlier releases wrote for an estate with leaves keep their effect."""
 
 import json
 from pathlib import Path
@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 
-@pytest.fixture(autouse=True)
-def _in_the_release_folder(monkeypatch):
-    monkeypatch.chdir(Path(__file__).parent / "releases" / "0bdd97a0")
+@pytest.fixture(autouse=True, params=["0bdd97a0", "fc078a69"])
+def _in_the_release_folder(request, monkeypatch):
+    monkeypatch.chdir(Path(__file__).parent / "releases" / request.param)
 
 
 @pytest.mark.parametrize("name", ["estate", "planned"])
