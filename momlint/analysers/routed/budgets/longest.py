@@ -13,10 +13,11 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from graphlib import CycleError
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.routed.budgets.bypasses import BoundRow, Bypasses
 from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, BudgetModel, Failed, Measure, Server
 from momlint.analysers.routed.budgets.trees import PathTree
 from momlint.analysers.routed.overlay import columns
@@ -27,9 +28,6 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.model.topology.takeover import Role
-
-#: A line of ``path_lengths.smt2.j2``. The first number must cover the sum of the other two.
-BoundRow: TypeAlias = tuple[int, int, int]
 
 
 class LongPath(NamedTuple):
@@ -244,21 +242,31 @@ class PathSearch:
         #: The branches towards that destination, by source and colours. Topics share routes.
         self._known: dict[tuple[int, int], Branches] = {}
 
-    def cases(self, budget: Budget, subscriber: Server) -> Iterator[RouteCase]:
-        """Yield cases that cover a budget's routes to a subscriber in every colour. Ask in the order of the brokers."""
+    def bypasses(self, measure: Measure, rows: set[BoundRow]) -> Bypasses:
+        """Return the bypasses of a measure that is proportional to the cost. They add their witness to `rows`."""
+        return Bypasses(self.model, measure, self._failing_link, self._failing_broker, rows)
+
+    def cases(self, budget: Budget, subscriber: Server, bypasses: Bypasses | None = None) -> Iterator[RouteCase]:
+        """Yield cases that cover a budget's routes to a subscriber in every colour. Ask in the order of the brokers.
+
+        The cases omit the colours in which `bypasses` witness the budget.
+        """
         if self._towards is None or self._towards.dest != subscriber.broker:
             self._known, self._towards = {}, Towards(self.model, subscriber.broker)
         for publisher in self.model.servers(budget, "publishers"):
-            yield from self._cases_of_route(self._towards, budget, publisher, subscriber)
+            yield from self._cases_of_route(self._towards, budget, publisher, subscriber, bypasses)
 
     def _cases_of_route(
-        self, towards: Towards, budget: Budget, publisher: Server, subscriber: Server
+        self, towards: Towards, budget: Budget, publisher: Server, subscriber: Server, bypasses: Bypasses | None
     ) -> Iterator[RouteCase]:
         colours = self.serving(publisher) & self.serving(subscriber)
+        source = publisher.broker
+        path = () if bypasses is None else towards.shortest_choices(source, NOTHING_FAILED).own_path()
         for has_failure, limit in ((False, budget.normal), (True, budget.failure)):
             part = colours & (self._with_failure if has_failure else ~self._with_failure)
+            if limit is not None and bypasses is not None:
+                part = bypasses.unproved(path, limit, part)
             if limit is not None and part:
-                source = publisher.broker
                 key = source, part
                 if key not in self._known:
                     parts = self._branches(towards, source, part, has_failure=has_failure)

@@ -12,7 +12,8 @@ from functools import cached_property
 from graphlib import CycleError
 from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
 
-from momlint.analysers.routed.budgets.longest import BoundRow, LongPath, PathSearch, RouteCase
+from momlint.analysers.routed.budgets.bypasses import BoundRow
+from momlint.analysers.routed.budgets.longest import LongPath, PathSearch, RouteCase
 from momlint.analysers.routed.budgets.model import MEASURES, Budget, BudgetModel, Measure, Server
 from momlint.base.clock import limited
 from momlint.base.phrasing import phrase
@@ -100,8 +101,12 @@ def search(model: BudgetModel, overlay: Overlay, query: PathQuery) -> FoundPaths
     def search_all() -> Literal[True]:
         nonlocal finished
         paths = PathSearch(model, overlay, query.colours)
+        proportional = [measure for measure in MEASURES if not model.may_tie(measure)]
+        bypasses = {measure: paths.bypasses(measure, found.witness.rows) for measure in proportional}
         for budget, subscriber in query.subscriptions:
-            for case in paths.cases(budget, subscriber):
+            needs_only_bound = query.solver is not None and budget.measure not in query.tied
+            may_bypass = needs_only_bound and not model.leaves_shortest_paths(subscriber.broker)
+            for case in paths.cases(budget, subscriber, bypasses.get(budget.measure) if may_bypass else None):
                 start = model.start(budget.measure, case.source)
                 if budget.measure in query.tied:
                     _add_longest(found, budget, case, start)

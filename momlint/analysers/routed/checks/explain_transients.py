@@ -13,7 +13,6 @@ from collections.abc import Iterator
 from momlint.analysers.routed.checks.find_mixed_scenario_loop import has_normal, replayed
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.orders import Order, update_order
-from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.transients import MixedLoops, mixed_loops
 from momlint.base.phrasing import arrow, counted
 
@@ -28,7 +27,7 @@ def explain(context: CheckContext) -> Iterator[str]:
     if not has_normal(context):
         yield "unknown: part of the topology could not be read, or no failure scenario covers normal operation"
         return
-    back = mixed_loops(with_routes(context.declared_overlay))
+    back = mixed_loops(context.complete_overlay)
     failed = mixed_loops(back.overlay, "failed", back)
     loops_during_failure = set(failed.columns.tolist())
     if not back.size:

@@ -13,7 +13,6 @@ from numpy.typing import NDArray
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData
 from momlint.analysers.routed.overlay.excerpt import SHOWN_LOOPS, LoopSummary
-from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.subnetworks import Subnetwork, may_relay, subnetworks
 from momlint.analysers.routed.overlay.sweeps import loops_of, sweep
 from momlint.analysers.routed.overlay.transients import MixedLoops, closes
@@ -77,7 +76,7 @@ def transient_loops(context: CheckContext) -> LoopSummary:
         relays = may_relay(overlay)
         if 2 * np.count_nonzero(relays) < overlay.n:
             return LoopSummary.joined([_loops_in(context, part) for part in subnetworks(overlay, relays)])
-        overlay = with_routes(overlay)
+        overlay = context.complete_overlay
     return _summary(context, loops_of(overlay, context.swept("loops", overlay, phrase("whether-mixed-colours-loop"))))
 
 

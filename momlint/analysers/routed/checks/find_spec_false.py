@@ -37,7 +37,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
     from momlint.analysers.temporal.vocabulary import names_of
 
     names = names_of(topology)
-    overlay = _with_routes_read(context.declared_overlay, names, topology.specs)
+    overlay = _with_routes_read(context, names, topology.specs)
     steps = moves(_between_hubs(overlay) if has_client_edges(topology) and overlay.routed is None else overlay)
     walks = WalkSearch(topology, overlay, context.declared_colours)
     for spec in topology.specs:
@@ -54,8 +54,9 @@ def _between_hubs(overlay: Overlay) -> Overlay:
     return only_entries(overlay, overlay.transit[:, None] & overlay.transit)
 
 
-def _with_routes_read(overlay: Overlay, names: SpecVocabulary, specs: Sequence[Spec]) -> Overlay:
+def _with_routes_read(context: CheckContext, names: SpecVocabulary, specs: Sequence[Spec]) -> Overlay:
     """Add the next hops towards the destinations that some specifications read."""
+    overlay = context.declared_overlay
     if overlay.routed is None:
         return overlay
     from momlint.analysers.routed.specs.ctl import destinations_read
@@ -65,7 +66,7 @@ def _with_routes_read(overlay: Overlay, names: SpecVocabulary, specs: Sequence[S
         match read_spec(names, spec.text, spec.logic):
             case (formula, "overlay"):
                 dests |= destinations_read(names, formula)
-    return with_routes(overlay, sorted(dests))
+    return context.complete_overlay if len(dests) == overlay.n else with_routes(overlay, sorted(dests))
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:

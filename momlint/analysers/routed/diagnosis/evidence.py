@@ -24,6 +24,7 @@ from momlint.analysers.routed.overlay.form import NO_ROW, Overlay
 from momlint.analysers.routed.overlay.keys import marked
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
+from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.questions.question import Kind, Refuted, RoutingQuery
 from momlint.analysers.routed.requests import Decide
 from momlint.base.errors import ReplayError
@@ -60,6 +61,11 @@ class EngineResults(SourceMap):
     def declared_overlay(self) -> Overlay:
         """Return the routing model with only the declared colours, or with one colour if none is declared."""
         return first_colours(self.overlay, max(self.named_colours, 1))
+
+    @cached_property
+    def complete_overlay(self) -> Overlay:
+        """Return `declared_overlay` with all next hops. Raises `TooLarge` if they cannot fit."""
+        return with_routes(self.declared_overlay)
 
     @cached_property
     def declared_colours(self) -> NDArray[np.int32]:

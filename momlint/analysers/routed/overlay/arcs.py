@@ -24,6 +24,8 @@ _BLOCK = 1 << 21
 _TREES = 4
 #: Up to this many arcs across all colours, plain searches are faster than numpy.
 _FEW_ARCS = 1 << 11
+#: The most colours that share one search for the components of the arcs that work in all of them.
+_COLOURS = 64
 #: Up to this many pairs of brokers, a matrix finds their hops faster than a binary search.
 _DENSE_CELLS = 1 << 22
 
@@ -193,31 +195,34 @@ def components(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.int
     n = overlay.n
     if colours.size * overlay.arc_tail.size <= _FEW_ARCS:
         return _searched(overlay, colours)
-    labels = np.tile(np.arange(n, dtype=np.int32), (colours.size, 1))
-    ends = np.concatenate((overlay.arc_tail, overlay.arc_head))
-    order = np.argsort(ends, kind="stable")
-    ends = ends[order]
-    others = np.concatenate((overlay.arc_head, overlay.arc_tail))[order]
-    starts = segment_starts(ends)
-    if not starts.size:
-        return labels
-    movers = ends[starts]
-    step = max(1, _BLOCK // ends.size)
+    labels = np.empty((colours.size, n), np.int32)
+    step = min(_COLOURS, max(1, _BLOCK // max(overlay.arc_tail.size, n, 1)))
     for first in range(0, colours.size, step):
-        block = slice(first, first + step)
-        dead = np.concatenate([dead_arcs(overlay, colours[block])] * 2, axis=1)[:, order]
-        part = labels[block]
-        while True:
-            # Every broker takes its neighbours' smallest label, then its label's label (pointer jumping).
-            lowest_neighbour = np.minimum.reduceat(np.where(dead, np.int32(n), part[:, others]), starts, axis=1)
-            after = part.copy()
-            after[:, movers] = np.minimum(part[:, movers], lowest_neighbour)
-            after = np.take_along_axis(after, after, axis=1)
-            if np.array_equal(part, after):
-                break
-            part = after
-        labels[block] = part
+        dead = dead_arcs(overlay, colours[first : first + step])
+        # The arcs that work in all these colours join most brokers. Each colour adds only the arcs between those parts.
+        is_lasting = ~dead.any(axis=0)
+        common = _lowest_connected(n, overlay.arc_tail[is_lasting], overlay.arc_head[is_lasting])
+        lowest, part = np.unique(common, return_inverse=True)
+        tail, head = part[overlay.arc_tail], part[overlay.arc_head]
+        between = np.flatnonzero(tail != head)
+        row, live = marked(~dead[:, between])
+        nodes, arc = Packing(lowest.size), between[live]
+        joined = _lowest_connected(len(dead) * lowest.size, nodes.pack(row, tail[arc]), nodes.pack(row, head[arc]))
+        labels[first : first + step] = lowest[nodes.second(joined)].reshape(len(dead), -1)[:, part]
     return labels
+
+
+def _lowest_connected(size: int, tail: NDArray[np.integer], head: NDArray[np.integer]) -> NDArray[np.int64]:
+    """Label each of `size` nodes with the lowest node in its weakly connected component."""
+    label = np.arange(size)
+    while (is_apart := tail != head).any():
+        tail, head = tail[is_apart], head[is_apart]
+        # Attach each label to its lowest neighbour, and then replace each label by its root.
+        np.minimum.at(label, np.maximum(tail, head), np.minimum(tail, head))
+        while not np.array_equal(root := label[label], label):
+            label = root
+        tail, head = label[tail], label[head]
+    return label
 
 
 def _searched(overlay: Overlay, colours: NDArray[np.integer]) -> NDArray[np.int32]:

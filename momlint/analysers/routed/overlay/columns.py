@@ -17,6 +17,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.arcs import NeighbourHops, failed_arcs, failed_hops
 from momlint.analysers.routed.overlay.costs import ExactCosts, exact_costs
+from momlint.analysers.routed.overlay.exits import Exits
 from momlint.analysers.routed.overlay.keys import Packing
 from momlint.analysers.routed.overlay.ragged import Finder, ramp
 
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
 
 #: The approximate number of base entries and deltas per block of destinations.
-_BLOCK = 1 << 20
+_BLOCK = 1 << 17
 
 
 class DestinationBlock(NamedTuple):
@@ -74,6 +75,12 @@ class LinkData:
         return NeighbourHops.of(self.overlay)
 
     @cached_property
+    def exits(self) -> Exits:
+        """Return the arcs that a message may take from each broker."""
+        overlay = self.overlay
+        return Exits(overlay.n, overlay.arc_tail, overlay.arc_head, overlay.transit)
+
+    @cached_property
     def costs(self) -> ExactCosts:
         """Return the costs of all directed links."""
         return exact_costs(self.overlay.n, self.overlay.arc_cost)
@@ -91,6 +98,13 @@ class LinkData:
         """Return the hops that have no working link, for each colour."""
         sizes = np.diff(self.hops.start)
         return DeadHops(*failed_hops(*self.failed_arcs, np.repeat(np.arange(sizes.size), sizes)))
+
+    @cached_property
+    def dead_mask(self) -> NDArray[np.bool_]:
+        """Return a mask (bool[C, H + 1]) of the failed hops. The last column serves index -1 and is false."""
+        dead = np.zeros((self.overlay.colours, self.hops.tail.size + 1), np.bool_)
+        dead[self.dead.colour, self.dead.hop] = True
+        return dead
 
     @cached_property
     def _dead_finder(self) -> Finder:

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.ragged import runs
 
 
 class Exits:
@@ -29,7 +30,7 @@ class Exits:
 
     def of(self, loc: NDArray[np.int64], dest: NDArray[np.int64]) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
         """Return the pairs (i, arc) for the arcs that a message for ``dest[i]`` may take from ``loc[i]``, by i."""
-        first, count, owner = self._first_onward[loc], self._onward_count[loc], np.arange(loc.size)
+        first, count, owner = self._first_onward[loc], self._onward_count[loc], None
         at_hub = np.flatnonzero(self._has_leaves[loc])
         if at_hub.size:
             group = self._packing.pack(loc[at_hub], dest[at_hub])
@@ -38,6 +39,6 @@ class Exits:
             direct = at_hub[is_linked]
             first = np.insert(first, direct, begin[is_linked])
             count = np.insert(count, direct, (end - begin)[is_linked])
-            owner = np.insert(owner, direct, direct)
-        offset = np.repeat(first + count - np.cumsum(count), count)
-        return np.repeat(owner, count), self._order[offset + np.arange(offset.size)]
+            owner = np.insert(np.arange(loc.size), direct, direct)
+        which, position = runs(first, count)
+        return which if owner is None else owner[which], self._order[position]

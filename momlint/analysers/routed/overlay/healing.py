@@ -2,8 +2,8 @@
 
 The next hops to a destination form a tree. Failures only increase costs, so a broker whose path avoids the failure
 keeps its distance and next hop. Only the subtree below a failed hop is recomputed. Its brokers start from their
-unaffected neighbours and converge by Bellman-Ford rounds. Colours and destinations are processed in numpy batches and
-never expanded to colours × brokers².
+unaffected neighbours and converge by Bellman-Ford rounds. Colours and destinations are processed in small numpy
+batches, and never expanded to colours × brokers².
 
 No path crosses a non-transit broker, or *leaf*. The transit brokers are therefore recomputed first, and a leaf only if
 its hop has failed or its next hop is now further from the destination.
@@ -16,9 +16,9 @@ is the next hop of the broker ``loc`` towards the broker ``dest``. The module `k
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -28,14 +28,17 @@ from momlint.analysers.routed.overlay.exits import Exits
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.paths import ShortestPaths
-from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct, segment_starts
+from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, run_numbers, runs, segment_starts
+from momlint.analysers.routed.overlay.subtrees import Subtrees, Upstream
 from momlint.analysers.routed.overlay.tables import upstream
 from momlint.base.progress import announce_step
 
 #: The number of colours per batch.
 _COLOURS = 1024
-#: The maximum number of entries that are recomputed together.
-_ENTRIES = 1 << 22
+#: About so many entries of transit brokers are recomputed together, which fits the CPU cache.
+_ENTRIES = 1 << 15
+#: A failure affects few leaves for most destinations, so this many count as one entry in a batch.
+_LEAVES_PER_ENTRY = 128
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +120,32 @@ def heal_in_batches(
             yield healed
 
 
+class _Batch(NamedTuple):
+    """Some combinations of a colour and a destination, which are numbered as *groups*.
+
+    `dest` is the destination of each group, and `first_arc` is the position of its colour in `dead`, the flattened
+    bool[colour, arc]. `core` holds the affected entries of transit brokers.
+    """
+
+    dest: NDArray[np.int64]
+    dead: NDArray[np.bool_]
+    first_arc: NDArray[np.int64]
+    core: Upstream
+
+
+class _Candidates(NamedTuple):
+    """The arcs that some entries may take, by entry. Each has its `head`, and its `cost` or else infinity.
+
+    `inner` is the affected entry at the head, or -1. `normal` is the head's distance before the failure.
+    """
+
+    entry: NDArray[np.intp]
+    head: NDArray[np.int32]
+    cost: NDArray[Any]
+    inner: NDArray[np.intp]
+    normal: NDArray[Any]
+
+
 class _Network:
     """The network before any failure, with the lookup tables that all batches of colours share."""
 
@@ -128,11 +157,12 @@ class _Network:
         self.packing = Keys(n)
         self.is_transit = np.ones(n, np.bool_) if before.stub is None else ~before.stub
         self.exits = Exits(n, before.tail, before.head, self.is_transit)
+        self.arcs_into = ValueIndex(np.where(self.is_transit[before.tail], self.head, -1), n)
 
         # The arcs are sorted, so the parallel arcs of a hop form one run.
         pair = self.packing.pair(before.tail, self.head)
         first_arc_of_hop = segment_starts(pair)
-        hop_of_arc = _run_numbers(first_arc_of_hop, pair.size)
+        hop_of_arc = run_numbers(first_arc_of_hop, pair.size)
         is_cheapest = self.cost == np.minimum.reduceat(self.cost, first_arc_of_hop)[hop_of_arc]
         #: The hop of each arc, or -1 if a parallel arc is cheaper. A hop gets worse when all its cheapest arcs fail.
         self.hop_of_cheapest_arc = np.where(is_cheapest, hop_of_arc, -1)
@@ -140,9 +170,9 @@ class _Network:
         hop_of_cell = np.searchsorted(pair[first_arc_of_hop], self.packing.pair(np.arange(n), before.next))
         #: Maps a hop to the cells that forward over it.
         self.cells_by_hop = ValueIndex(np.where(before.next == NO_HOP, -1, hop_of_cell).ravel(), first_arc_of_hop.size)
-        #: Maps a cell to the transit brokers' cells that forward to it: its children in the destination's tree.
-        self.children = upstream(np.where(self.is_transit, before.next, NO_HOP))
-        #: The same for the cells of leaves, or None if there are no leaves.
+        #: Maps a cell to the transit brokers' cells whose path leads through it.
+        self.subtrees = Subtrees(np.where(self.is_transit, before.next, NO_HOP))
+        #: Maps a cell to the cells of the leaves that forward to it. It is None if there are no leaves.
         self.leaves = None if before.stub is None else upstream(np.where(before.stub, before.next, NO_HOP))
 
     def heal(self, colour: NDArray[np.int64], arc: NDArray[np.int64]) -> Iterator[Healed]:
@@ -156,110 +186,98 @@ class _Network:
         colour_of_failure, failed_hop = failed_hops(colour_index, arc, self.hop_of_cheapest_arc)
         failure, cell = self.cells_by_hop.members(failed_hop)
         roots = np.sort(self.packing.in_colour(colour_of_failure[failure], cell))
-        for begin, end in _batches(self.packing.column_of(roots), max(1, _ENTRIES // self.n)):
-            healed = self._heal_from(roots[begin:end], dead)
-            index, dest, loc = self.packing.split(healed.key)
-            yield replace(healed, key=self.packing.pack(colours[index], self.dests[dest], loc))
+        work = self.subtrees.size[self.packing.cell_of(roots)]
+        starts = segment_starts(self.packing.column_of(roots))
+        if self.leaves is not None:
+            work[starts] += self.n // _LEAVES_PER_ENTRY
+        batch_of_column = (np.cumsum(work) - work)[starts] // _ENTRIES
+        for begin, end in pairwise([*starts[segment_starts(batch_of_column)].tolist(), roots.size]):
+            yield self._heal_from(roots[begin:end], colours, dead)
 
-    def _heal_from(self, roots: NDArray[np.int64], dead: NDArray[np.bool_]) -> Healed:
-        """Recompute the transit brokers at and below the `roots`, and then the leaves whose path has become worse."""
-        if self.leaves is None:
-            return self._settle(self._subtrees(roots), dead)
-        at_transit = self.is_transit[self.packing.loc_of(roots)]
-        if not at_transit.any():
-            return self._settle(roots, dead)
-        core = self._settle(self._subtrees(roots[at_transit]), dead)
-        cell = self.packing.cell_of(core.key)
-        is_further = np.asarray(core.whole != self.before.whole.ravel()[cell], bool)
-        parent, leaf = self.leaves.members(cell[is_further])
-        affected = distinct(np.concatenate((roots[~at_transit], (core.key - cell)[is_further][parent] + leaf)))
-        if not affected.size:
-            return core
-        leaves = self._settle(affected, dead, core)
-        place = np.searchsorted(leaves.key, core.key)
-        return Healed(
-            np.insert(leaves.key, place, core.key),
-            np.insert(leaves.next, place, core.next),
-            np.insert(leaves.whole, place, core.whole),
-            np.insert(leaves.changed, place, core.changed),
-        )
+    def _heal_from(self, roots: NDArray[np.int64], colours: NDArray[np.int64], dead: NDArray[np.bool_]) -> Healed:
+        """Recompute the transit brokers at and below the `roots`, and then the leaves whose path has become worse.
 
-    def _subtrees(self, roots: NDArray[np.int64]) -> NDArray[np.int64]:
-        """Return the sorted keys of the `roots`, and of the transit brokers whose path leads through a root."""
-        levels, cell = [roots], self.packing.cell_of(roots)
-        # A key is the offset of its colour plus its cell. A child has the same offset as its parent.
-        colour_offset = roots - cell
-        while cell.size:
-            parent, cell = self.children.members(cell)
-            colour_offset = colour_offset[parent]
-            levels.append(colour_offset + cell)
-        return distinct(np.concatenate(levels))
-
-    def _settle(self, affected: NDArray[np.int64], dead: NDArray[np.bool_], core: Healed | None = None) -> Healed:
-        """Compute new distances and next hops for the routing entries that a failure affects.
-
-        `affected` holds sorted keys, and `dead` is bool[colour index, arc]. If the keys belong to leaves, `core` holds
-        the transit brokers that are already recomputed.
+        `roots` and `dead` (bool[colour, arc]) give a colour by its index in `colours`.
         """
-        n, before = self.n, self.before
-        infinite = before.costs.infinite
-        column, loc = self.packing.column_and_loc(affected)
-        colour, dest = self.packing.split_column(column)
+        packing = self.packing
+        column, loc = packing.column_and_loc(roots)
+        starts = segment_starts(column)
+        colour, dest = packing.split_column(column[starts])
+        group, cell, at_transit = run_numbers(starts, roots.size), packing.cell_of(roots), self.is_transit[loc]
+        core = Upstream(self.subtrees, starts.size, group[at_transit], cell[at_transit])
+        batch = _Batch(dest, dead.ravel(), colour * self.head.size, core)
 
-        # List the candidates for each entry's next hop: one for each arc that leaves its broker. `entry`, `arc`,
-        # `neighbour`, `is_usable`, `neighbour_entry` and `distance_via` have one element per candidate.
+        candidates = self._candidates(batch, core.group, core.cell)
+        unreached = np.full(core.cell.size, self.before.costs.infinite, self.cost.dtype)
+        distance = self._least(candidates, unreached, core.cell.size)
+        self._bellman_ford(batch, distance)
+        parts = [(core.group, core.cell, self._next_hops(candidates, distance, distance), distance)]
+        if self.leaves is not None:
+            further = np.flatnonzero(distance != self.before.whole.ravel()[core.cell])
+            parent, leaf = self.leaves.members(core.cell[further])
+            group = np.concatenate((group[~at_transit], core.group[further[parent]]))
+            leaf = np.concatenate((cell[~at_transit], leaf))
+            group, leaf = packing.colour_and_cell(distinct(packing.in_colour(group, leaf)))
+            candidates = self._candidates(batch, group, leaf)
+            least = self._least(candidates, distance, leaf.size)
+            parts.append((group, leaf, self._next_hops(candidates, distance, least), least))
+
+        group, cell, next_hop, whole = map(np.concatenate, zip(*parts, strict=True))
+        key = packing.in_column(packing.column(colours[colour], self.dests[dest])[group], packing.loc_of(cell))
+        changed = next_hop != self.before.next.ravel()[cell]
+        order = np.argsort(key, kind="stable")
+        return Healed(key[order], next_hop[order], whole[order], changed[order])
+
+    def _candidates(self, batch: _Batch, group: NDArray[np.int64], cell: NDArray[np.int64]) -> _Candidates:
+        dest, loc = self.packing.split_cell(cell)
         entry, arc = self.exits.of(loc, self.dests[dest])
-        first_candidate = segment_starts(entry)  # Each entry has one, because its broker had a next hop.
-        is_usable = ~dead[colour[entry], arc]
-        neighbour = self.head[arc]
-        # Replacing `loc` in a key gives the neighbour's key. Its index is -1 if the failure does not affect it.
-        neighbour_entry = Finder(affected if core is None else core.key).find((affected - loc)[entry] + neighbour)
+        group, head, cost = group[entry], self.head[arc], self.cost[arc]
+        cost[batch.dead[batch.first_arc[group] + arc]] = self.before.costs.infinite
+        onward = (cell - loc)[entry] + head
+        return _Candidates(entry, head, cost, batch.core.find(group, onward), self.before.whole.ravel()[onward])
 
-        # Unaffected neighbours keep their old distance. Affected ones start at infinity, unless they are settled.
-        distance_via = before.whole[dest[entry], neighbour]
-        is_affected = neighbour_entry >= 0
-        distance_via[is_affected] = infinite if core is None else core.whole[neighbour_entry[is_affected]]
-        distance_via = distance_via + self.cost[arc]
-        distance_via[~is_usable] = infinite
-        distance_via = np.minimum(distance_via, infinite)
-        distance = np.minimum.reduceat(distance_via, first_candidate)
+    def _least(self, candidates: _Candidates, core_distance: NDArray[Any], entries: int) -> NDArray[Any]:
+        """Return the distance of each entry over its best candidate."""
+        least = np.full(entries, self.before.costs.infinite, self.cost.dtype)
+        np.minimum.at(least, candidates.entry, _distances_via(candidates, core_distance))
+        return least
 
-        if core is None and is_affected.any():
-            # The inner candidates lead from one affected entry to another.
-            inner = np.flatnonzero(is_affected & is_usable)
-            inner_cost = self.cost[arc[inner]]
-            inner_by_head = ValueIndex(neighbour_entry[inner], affected.size)
-            _bellman_ford(distance, inner_by_head, entry[inner], inner_cost, infinite)
-            distance_via[inner] = distance[neighbour_entry[inner]] + inner_cost
+    def _next_hops(self, candidates: _Candidates, core_distance: NDArray[Any], own: NDArray[Any]) -> NDArray[np.int32]:
+        """Return the lowest neighbour that gives each entry its `own` distance."""
+        shortest = np.flatnonzero(_distances_via(candidates, core_distance) == own[candidates.entry])
+        next_hop = np.full(own.size, self.n, np.int32)
+        np.minimum.at(next_hop, candidates.entry[shortest], candidates.head[shortest])
+        next_hop[np.asarray(own == self.before.costs.infinite, bool)] = NO_HOP
+        return next_hop
 
-        # The next hop is the lowest neighbour that gives the final distance. `n` stands for no neighbour.
-        is_shortest = (distance_via == distance[entry]) & (distance_via < infinite)
-        lowest = np.minimum.reduceat(np.where(is_shortest, neighbour, np.int32(n)), first_candidate)
-        next_hop = np.where(lowest < n, lowest, NO_HOP).astype(np.int32)
-        return Healed(affected, next_hop, distance, changed=next_hop != before.next[dest, loc])
+    def _bellman_ford(self, batch: _Batch, distance: NDArray[Any]) -> None:
+        """Lower the distances of the core in place, until no working arc between its entries gives a shorter path."""
+        core = batch.core
+        loc = self.packing.loc_of(core.cell)
+        head, arc = self.arcs_into.members(loc)
+        group = core.group[head]
+        tail = core.find(group, (core.cell - loc)[head] + self.before.tail[arc])
+        inner = np.flatnonzero((tail >= 0) & ~batch.dead[batch.first_arc[group] + arc])
+        tail, cost = tail[inner], self.cost[arc[inner]]
+        count = np.bincount(head[inner], minlength=distance.size)
+        first = np.cumsum(count) - count
 
-
-def _bellman_ford(
-    distance: NDArray[Any], edges_by_head: ValueIndex, tail: NDArray[np.intp], cost: NDArray[Any], infinite: int
-) -> None:
-    """Lower each `distance` in place, until no edge gives its tail a shorter path through its head.
-
-    `tail` and `cost` have one element per edge. Heads and tails are indices into `distance`.
-    """
-    improved = np.flatnonzero(distance < infinite)
-    while improved.size:
-        head_index, edge = edges_by_head.members(improved)
-        target, offer = tail[edge], distance[improved[head_index]] + cost[edge]
-        better = np.flatnonzero(offer < distance[target])
-        target = target[better]
-        np.minimum.at(distance, target, offer[better])
-        improved = distinct(target)
+        is_waiting = np.asarray(distance < self.before.costs.infinite, bool)
+        while (improved := np.flatnonzero(is_waiting)).size:
+            is_waiting[improved] = False
+            which, edge = runs(first[improved], count[improved])
+            target, offer = tail[edge], distance[improved][which] + cost[edge]
+            better = np.flatnonzero(offer < distance[target])
+            target = target[better]
+            np.minimum.at(distance, target, offer[better])
+            is_waiting[target] = True
 
 
-def _run_numbers(starts: NDArray[np.intp], size: int) -> NDArray[np.intp]:
-    """Return the number of the run that each position is in. Starts ``[0, 2]`` and size 3 give ``[0, 0, 1]``."""
-    numbers: NDArray[np.intp] = np.cumsum(np.bincount(starts, minlength=size)) - 1
-    return numbers
+def _distances_via(candidates: _Candidates, core_distance: NDArray[Any]) -> NDArray[Any]:
+    """Return the distance over each candidate. An unaffected neighbour keeps its normal distance."""
+    if not core_distance.size:
+        return candidates.normal + candidates.cost
+    return np.where(candidates.inner < 0, candidates.normal, core_distance[candidates.inner]) + candidates.cost
 
 
 def _batches(ordered: NDArray[np.int64], most: int) -> Iterator[tuple[int, int]]:

@@ -52,7 +52,7 @@ class Packing:
 
     def split(self, packed: N) -> tuple[N, N]:
         """Unpack a value into its two components."""
-        return divmod(packed, self.width or 1)
+        return _divided(packed, self.width)
 
     def first(self, packed: N) -> N:
         """Return the first component of a packed value."""
@@ -60,7 +60,7 @@ class Packing:
 
     def second(self, packed: N) -> N:
         """Return the second component of a packed value."""
-        return packed % (self.width or 1)
+        return _divided(packed, self.width)[1]
 
 
 def marked(mask: NDArray[np.bool_]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
@@ -91,8 +91,8 @@ class Keys:
 
     def split(self, key: N) -> tuple[N, N, N]:
         """Unpack a routing entry's integer id into its colour, destination and broker."""
-        rest, loc = divmod(key, self.n or 1)
-        colour, dest = divmod(rest, self.n or 1)
+        rest, loc = _divided(key, self.n)
+        colour, dest = _divided(rest, self.n)
         return colour, dest, loc
 
     @overload
@@ -113,11 +113,11 @@ class Keys:
 
     def colour_and_cell(self, key: N) -> tuple[N, N]:
         """Split a routing entry's integer id into its colour and its packed (destination, broker)."""
-        return divmod(key, self.cells or 1)
+        return _divided(key, self.cells)
 
     def column_and_loc(self, key: N) -> tuple[N, N]:
         """Split a routing entry's integer id into its packed (colour, destination) and its broker."""
-        return divmod(key, self.n or 1)
+        return _divided(key, self.n)
 
     def colour_of(self, key: N) -> N:
         """Extract the colour from a packed (colour, destination, broker)."""
@@ -129,15 +129,15 @@ class Keys:
 
     def cell_of(self, key: N) -> N:
         """Return the packed (destination, broker) of a routing entry's integer id."""
-        return key % (self.cells or 1)
+        return _divided(key, self.cells)[1]
 
     def dest_of(self, key: N) -> N:
         """Extract the destination from a packed (destination, broker), with or without a colour."""
-        return key // (self.n or 1) % (self.n or 1)
+        return self.loc_of(self.column_of(key))
 
     def loc_of(self, key: N) -> N:
         """Extract the broker from a packed routing entry. For a failed delivery, this is the source."""
-        return key % (self.n or 1)
+        return _divided(key, self.n)[1]
 
     def pair_of(self, key: N) -> N:
         """Convert a packed delivery, with or without a colour, to a packed (source, destination) pair."""
@@ -155,7 +155,7 @@ class Keys:
 
     def split_cell(self, cell: N) -> tuple[N, N]:
         """Unpack an index into a flattened routing table into its destination and broker."""
-        return divmod(cell, self.n or 1)
+        return _divided(cell, self.n)
 
     @overload
     def column(self, colour: int, dest: int) -> int: ...  # type: ignore[overload-overlap]
@@ -167,7 +167,7 @@ class Keys:
 
     def split_column(self, column: N) -> tuple[N, N]:
         """Unpack an integer into the colour and destination that it encodes."""
-        return divmod(column, self.n or 1)
+        return _divided(column, self.n)
 
     @overload
     def pair(self, source: int, dest: int) -> int: ...  # type: ignore[overload-overlap]
@@ -179,9 +179,16 @@ class Keys:
 
     def split_pair(self, pair: N) -> tuple[N, N]:
         """Unpack a pair into its source and destination."""
-        return divmod(pair, self.n or 1)
+        return _divided(pair, self.n)
 
 
 def _wide(numbers: Numbers) -> Any:
     """Widen an array to int64, so that packing cannot overflow. Plain integers are unchanged."""
     return numbers if isinstance(numbers, int) else numbers.astype(np.int64, copy=False)
+
+
+def _divided(packed: N, width: int) -> tuple[N, N]:
+    """Return the quotient and the remainder. numpy vectorises a division by a constant, but not `divmod` or ``%``."""
+    width = width or 1
+    quotient = packed // width
+    return quotient, packed - quotient * width

@@ -12,26 +12,32 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.columns import DeadHops, DestinationBlock, LinkData, towards
 from momlint.analysers.routed.overlay.costs import ExactCosts
-from momlint.analysers.routed.overlay.exits import Exits
 from momlint.analysers.routed.overlay.following import cheapest_live_arcs
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
-from momlint.analysers.routed.overlay.ragged import Finder, ValueIndex, distinct
-from momlint.analysers.routed.overlay.tables import only_along, upstream
+from momlint.analysers.routed.overlay.ragged import ValueIndex, distinct, run_numbers, segment_starts
+from momlint.analysers.routed.overlay.subtrees import Subtrees, Upstream
+from momlint.analysers.routed.overlay.tables import upstream
 
-#: The batch size for entries (each with all its broker's arcs) and for other large arrays.
-_SUSPECTS = 1 << 18
+#: The entries in one batch, each with all its broker's arcs, and the elements of other large arrays.
+_SUSPECTS, _BLOCK = 1 << 13, 1 << 18
 
 
-@dataclass(frozen=True)
+class _Entries(NamedTuple):
+    """Some entries and their path costs. Each has a group, which is a colour and a destination, and a block's cell."""
+
+    group: NDArray[np.int64]
+    cell: NDArray[np.int64]
+    value: NDArray[Any]
+
+
 class Potentials:
     """Path costs in units of ``costs.unit``. Undelivered messages cost ``costs.infinite``.
 
@@ -41,47 +47,90 @@ class Potentials:
     are all shortest. Towards those, `key` omits a leaf that keeps both its next hop and that broker's cost.
     """
 
-    overlay: Overlay
-    costs: ExactCosts
-    block: DestinationBlock
-    base: NDArray[Any]
-    key: NDArray[np.int64]
-    value: NDArray[Any]
-    is_shortest: NDArray[np.bool_]
+    def __init__(self, overlay: Overlay, block: DestinationBlock, network: LinkData) -> None:
+        self.overlay, self.block, self.costs = towards(overlay, block), block, network.costs
+        self._network = network
+        hop = base_hops(overlay, block, network)
+        hop_cost = _hop_costs(hop, network)
+        self.base = _base_potentials(hop, hop_cost, block, network)
+        self.is_shortest = _are_shortest(overlay, block, network.costs, self.base)
+        is_transit = np.ones(overlay.n, np.bool_) if overlay.transit is None else overlay.transit
+        turns = _turns(self.overlay, network, block, hop)
+        column, loc = overlay.keys.column_and_loc(turns)
+        starts = segment_starts(column)
+        #: The colour and destination of each group.
+        self._columns = column[starts]
+        group, cell, at_transit = run_numbers(starts, turns.size), _cells_in(overlay, block, turns), is_transit[loc]
+        subtrees = Subtrees(np.where(is_transit, hop, NO_HOP))
+        self._core = core = Upstream(subtrees, starts.size, group[at_transit], cell[at_transit])
+        #: The cost of each entry of the core. An extra element serves index -1.
+        self._core_value = np.append(self._core_potentials(turns[at_transit], hop_cost), self.costs.infinite)
+        self._parts = [_Entries(core.group, core.cell, self._core_value[:-1])]
+        if overlay.transit is not None:
+            self._parts.append(self._leaves(np.where(is_transit, NO_HOP, hop), group[~at_transit], cell[~at_transit]))
 
     @classmethod
     def of(cls, overlay: Overlay, block: DestinationBlock | None = None, network: LinkData | None = None) -> Potentials:
         """Compute the path costs to the destinations in `block` (default: all). Pass `network` to reuse link data."""
-        network = network or LinkData(overlay)
-        block = block or DestinationBlock(0, overlay.n)
-        part = towards(overlay, block)
-        hop = base_hops(overlay, block)
-        base = _base_potentials(hop, block, network)
-        is_shortest = _are_shortest(overlay, block, network.costs, base)
-        is_transit = np.ones(overlay.n, np.bool_) if overlay.transit is None else overlay.transit
-        turns = _turns(part, network, block, hop)
-        at_transit = is_transit[overlay.keys.loc_of(turns)]
-        key = _with_upstream(overlay, block, np.where(is_transit, hop, NO_HOP), turns[at_transit])
-        value = _changed_potentials(part, network, block, base, key)
-        core = cls(part, network.costs, block, base, key, value, is_shortest)
-        if overlay.transit is None:
-            return core
-        return core._with_leaves(network, np.where(is_transit, NO_HOP, hop), turns[~at_transit])
+        return cls(overlay, block or DestinationBlock(0, overlay.n), network or LinkData(overlay))
 
-    def _with_leaves(self, network: LinkData, hop: NDArray[np.int32], turns: NDArray[np.int64]) -> Potentials:
-        """Add the leaves to the costs of the transit brokers, given the leaves' normal next hops and their turns."""
-        overlay, costs = self.overlay, self.costs
-        cell = _cells_in(overlay, self.block, self.key)
-        matters = (
-            np.asarray(self.value != self.base.reshape(-1)[cell], bool) | ~self.is_shortest[overlay.keys.dest_of(cell)]
-        )
-        parent, child = upstream(hop).members(cell[matters])
-        key = distinct(np.concatenate((turns, (self.key - cell)[matters][parent] + child)))
-        moves, cost, onward = _first_hops(overlay, network, key)
-        value = np.full(key.size, costs.infinite, costs.whole.dtype)
-        value[moves] = np.minimum(cost[moves] + self.at(onward[moves]), costs.infinite)
-        place = np.searchsorted(key, self.key)
-        return replace(self, key=np.insert(key, place, self.key), value=np.insert(value, place, self.value))
+    def _core_potentials(self, turns: NDArray[np.int64], hop_cost: NDArray[Any]) -> NDArray[Any]:
+        """Return the path cost of each entry of the core, summed from turn to turn by pointer doubling."""
+        core, infinite = self._core, self.costs.infinite
+        next_turn, distance = core.next_marks(hop_cost[core.cell])
+        moves, cost, onward = _first_hops(self.overlay, self._network, turns)
+        onward = _cells_in(self.overlay, self.block, onward)
+        entry = core.find(core.group[core.marks], onward)
+        inside = moves & (entry >= 0)
+        # A path that leaves the core continues in the base. A pointer to itself marks the end.
+        pointer = np.where(inside, next_turn[entry], np.arange(turns.size))
+        rest = np.where(moves, cost + self.base.reshape(-1)[onward], infinite)
+        total = np.where(inside, cost + distance[entry], 0)
+        for _ in range(self.overlay.n.bit_length()):
+            further = pointer[pointer]
+            if np.array_equal(further, pointer):
+                break
+            total = total + total[pointer]  # a finished path adds no cost
+            pointer = further
+        # Any path that is still inside the core is a loop.
+        of_turn = np.where(inside[pointer], infinite, np.minimum(total + rest[pointer], infinite))
+        return np.minimum(distance + of_turn[next_turn], infinite)
+
+    def _leaves(self, hop: NDArray[np.int32], group: NDArray[np.int64], cell: NDArray[np.int64]) -> _Entries:
+        """Return the costs of the affected leaves, given the leaves' normal next hops and their turns."""
+        keys, core, infinite = self.overlay.keys, self._core, self.costs.infinite
+        has_changed = np.asarray(self._core_value[:-1] != self.base.reshape(-1)[core.cell], bool)
+        matters = np.flatnonzero(has_changed | ~self.is_shortest[keys.dest_of(core.cell)])
+        parent, child = upstream(hop).members(core.cell[matters])
+        group, cell = np.concatenate((group, core.group[matters[parent]])), np.concatenate((cell, child))
+        group, cell = keys.colour_and_cell(distinct(keys.in_colour(group, cell)))
+        moves, cost, onward = _first_hops(self.overlay, self._network, self._keys(group, cell))
+        total = cost + self._value_of(group, _cells_in(self.overlay, self.block, onward))
+        return _Entries(group, cell, np.where(moves, np.minimum(total, infinite), infinite))
+
+    def _keys(self, group: NDArray[np.int64], cell: NDArray[np.int64]) -> NDArray[np.int64]:
+        return self.overlay.keys.in_column(self._columns[group], self.overlay.keys.loc_of(cell))
+
+    def _value_of(self, group: NDArray[np.int64], cell: NDArray[np.int64]) -> NDArray[Any]:
+        """Return the path cost of some transit brokers or destinations."""
+        entry = self._core.find(group, cell)
+        return np.where(entry < 0, self.base.reshape(-1)[cell], self._core_value[entry])
+
+    @cached_property
+    def _sorted(self) -> tuple[NDArray[np.int64], NDArray[Any]]:
+        key = np.concatenate([self._keys(part.group, part.cell) for part in self._parts])
+        order = np.argsort(key, kind="stable")
+        return key[order], np.concatenate([part.value for part in self._parts])[order]
+
+    @property
+    def key(self) -> NDArray[np.int64]:
+        """Return the sorted keys of the entries whose path a colour affects."""
+        return self._sorted[0]
+
+    @property
+    def value(self) -> NDArray[Any]:
+        """Return the path cost of each entry in `key`."""
+        return self._sorted[1]
 
     def at(self, key: NDArray[np.int64]) -> NDArray[Any]:
         """Return the path cost of each routing entry. The entries' destinations must be in this block."""
@@ -99,43 +148,34 @@ class Potentials:
 
         If the base paths are shortest and this is empty, all paths in all colours are shortest (Bellman's condition).
         """
-        overlay, packing = self.overlay, self.overlay.keys
-        exits = Exits(overlay.n, overlay.arc_tail, overlay.arc_head, overlay.transit)
-        base, whole = self.base.reshape(-1), self.costs.whole
-        suspects = np.asarray(self.value < self.costs.infinite, bool)
-        # Shortest base paths are a lower bound on the costs in every colour.
-        bounded = self.is_shortest
-        cell = _cells_in(overlay, self.block, self.key)
-        row = cell // max(overlay.n, 1)
-        suspects &= ~bounded[row] | np.asarray(self.value > base[cell], bool)
-        suspect = np.flatnonzero(suspects)
-        finder = Finder(self.key)
         improvable = [np.zeros(0, np.int64)]
-        for start in range(0, suspect.size, _SUSPECTS):
-            chosen = suspect[start : start + _SUSPECTS]
-            # Pair each suspect with every arc that its messages may take.
-            loc = packing.loc_of(self.key[chosen])
-            which, arc = exits.of(loc, row[chosen] + self.block.first)
-            entry = chosen[which]
-            neighbour_cell = (cell[chosen] - loc)[which] + overlay.arc_head[arc]
-            # Keep the arcs that may be cheaper according to the lower bound.
-            better = np.asarray(base[neighbour_cell] + whole[arc] < self.value[entry], bool) | ~bounded[row[entry]]
-            entry, arc, neighbour_cell = entry[better], arc[better], neighbour_cell[better]
-            # Test the remaining arcs with the neighbour's real cost in the colour.
-            key = self.key[entry] - cell[entry] + neighbour_cell
-            cost = base[neighbour_cell]
-            place = finder.find(key)
-            inside = np.flatnonzero(place >= 0)
-            cost[inside] = self.value[place[inside]]
-            colour = packing.colour_of(self.key[entry])
-            live = ~(
-                overlay.failed_link[colour, overlay.arc_link[arc]]
-                | overlay.failed_broker[colour, overlay.arc_head[arc]]
-                | overlay.failed_broker[colour, overlay.arc_tail[arc]]
-            )
-            better = np.asarray(cost + whole[arc] < self.value[entry], bool)
-            improvable.append(distinct(self.key[entry[live & better]]))
-        return np.concatenate(improvable)
+        for group, cell, value in self._parts:
+            # Shortest base paths are a lower bound on the costs in every colour.
+            is_bounded = self.is_shortest[self.overlay.keys.column_of(cell)]
+            is_least = is_bounded & np.asarray(value <= self.base.reshape(-1)[cell], bool)
+            suspects = np.flatnonzero(np.asarray(value < self.costs.infinite, bool) & ~is_least)
+            for start in range(0, suspects.size, _SUSPECTS):
+                chosen = suspects[start : start + _SUSPECTS]
+                improvable.append(self._with_cheaper_hop(_Entries(group[chosen], cell[chosen], value[chosen])))
+        return distinct(np.concatenate(improvable))
+
+    def _with_cheaper_hop(self, entries: _Entries) -> NDArray[np.int64]:
+        """Return the key of an entry for each of its working arcs that gives a cheaper path."""
+        overlay, base = self.overlay, self.base.reshape(-1)
+        row, loc = overlay.keys.split_cell(entries.cell)
+        entry, arc = self._network.exits.of(loc, row + self.block.first)
+        onward = (entries.cell - loc)[entry] + overlay.arc_head[arc]
+        # The neighbour's cost must be below `room`. Its normal cost is a lower bound, if the base paths are shortest.
+        room = entries.value[entry] - self.costs.whole[arc]
+        may_be_cheaper = np.flatnonzero(np.asarray(base[onward] < room, bool) | ~self.is_shortest[row][entry])
+        onward_value = self._value_of(entries.group[entry[may_be_cheaper]], onward[may_be_cheaper])
+        cheaper = may_be_cheaper[np.asarray(onward_value < room[may_be_cheaper], bool)]
+        key, arc = self._keys(entries.group[entry[cheaper]], entries.cell[entry[cheaper]]), arc[cheaper]
+        colour = overlay.keys.colour_of(key)
+        is_down = overlay.failed_link[colour, overlay.arc_link[arc]]
+        is_down |= overlay.failed_broker[colour, overlay.arc_head[arc]]
+        is_down |= overlay.failed_broker[colour, overlay.arc_tail[arc]]
+        return key[~is_down]
 
 
 def _are_shortest(
@@ -146,7 +186,7 @@ def _are_shortest(
     into_leaf = np.zeros(head.size, np.bool_) if overlay.transit is None else ~overlay.transit[head]
     shortest = np.ones(len(base), np.bool_)
     arcs = np.flatnonzero(~into_leaf)
-    step = max(1, _SUSPECTS // max(arcs.size, 1))
+    step = max(1, _BLOCK // max(arcs.size, 1))
     for start in range(0, shortest.size, step):
         part = base[start : start + step]
         onward = part[:, head[arcs]] + costs.whole[arcs]
@@ -158,9 +198,11 @@ def _are_shortest(
     return shortest
 
 
-def base_hops(overlay: Overlay, block: DestinationBlock) -> NDArray[np.int32]:
+def base_hops(overlay: Overlay, block: DestinationBlock, network: LinkData) -> NDArray[np.int32]:
     """Return the normal next hops to a block of destinations (int32[dest, loc]), with `NO_HOP` if unlinked."""
-    return only_along(overlay.base[block.first : block.last], np.arange(*block), overlay.arc_tail, overlay.arc_head)
+    hop, loc = overlay.base[block.first : block.last], np.arange(overlay.n)
+    is_linked = (hop != NO_HOP) & (hop != loc) & (network.hops.index[loc, hop] >= 0)
+    return np.where(is_linked & (loc != np.arange(*block)[:, None]), hop, np.int32(NO_HOP))
 
 
 def _cells_in(overlay: Overlay, block: DestinationBlock, key: NDArray[np.int64]) -> NDArray[np.int64]:
@@ -168,16 +210,23 @@ def _cells_in(overlay: Overlay, block: DestinationBlock, key: NDArray[np.int64])
     return overlay.keys.cell_of(key) - overlay.keys.cell(block.first, 0)
 
 
-def _base_potentials(hop: NDArray[np.int32], block: DestinationBlock, network: LinkData) -> NDArray[Any]:
+def _hop_costs(hop: NDArray[np.int32], network: LinkData) -> NDArray[Any]:
+    """Return the cost of each normal hop by its cell, or 0 if there is none."""
+    costs, hops = network.costs, network.hops
+    row, loc = np.nonzero(hop != NO_HOP)
+    cost = np.zeros(hop.shape, costs.whole.dtype)
+    cost[row, loc] = costs.whole[hops.start[hops.index[loc, hop[row, loc]]]]
+    return cost.ravel()
+
+
+def _base_potentials(
+    hop: NDArray[np.int32], hop_cost: NDArray[Any], block: DestinationBlock, network: LinkData
+) -> NDArray[Any]:
     """Return the normal path costs to a block of destinations, summed by pointer doubling."""
     rows, n = hop.shape
-    costs, hops, keys = network.costs, network.hops, network.overlay.keys
-    row, loc = np.nonzero(hop != NO_HOP)
-    via = hop[row, loc]
-    pointer = np.arange(hop.size)
-    pointer[keys.cell(row, loc)] = keys.cell(row, via)
-    cost = np.zeros(hop.size, costs.whole.dtype)
-    cost[keys.cell(row, loc)] = costs.whole[hops.start[hops.index[loc, via]]]
+    costs, keys = network.costs, network.overlay.keys
+    pointer = keys.cell(np.arange(rows)[:, None], np.where(hop == NO_HOP, np.arange(n), hop)).ravel()
+    cost = hop_cost.copy()
     span = 1
     while span < n:  # a delivered message takes fewer than n hops
         onward = pointer[pointer]
@@ -202,7 +251,7 @@ def dead_base_entries(
     """
     network = network or LinkData(overlay)
     block = block or DestinationBlock(0, overlay.n)
-    return _base_entries(network, block, base_hops(overlay, block), network.dead)
+    return _base_entries(network, block, base_hops(overlay, block, network), network.dead)
 
 
 def _base_entries(
@@ -230,24 +279,6 @@ def _turns(overlay: Overlay, network: LinkData, block: DestinationBlock, hop: ND
     return turns.compress(keys.dest_of(turns) != keys.loc_of(turns))
 
 
-def _with_upstream(
-    overlay: Overlay, block: DestinationBlock, hop: NDArray[np.int32], turns: NDArray[np.int64]
-) -> NDArray[np.int64]:
-    """Return the sorted keys of the `turns`, and of the entries that lead to them along `hop`."""
-    children = upstream(hop)
-    levels = [turns]
-    level = turns
-    known = Finder(turns)
-    while level.size:
-        cell = _cells_in(overlay, block, level)
-        which, child = children.members(cell)
-        level = (level - cell)[which] + child
-        # Turns are already included and expand their own subtrees, so skip them.
-        level = level[~known.has(level)]
-        levels.append(level)
-    return np.sort(np.concatenate(levels))
-
-
 def _first_hops(
     overlay: Overlay, network: LinkData, key: NDArray[np.int64]
 ) -> tuple[NDArray[np.bool_], NDArray[Any], NDArray[np.int64]]:
@@ -265,30 +296,3 @@ def _first_hops(
     moves = arc >= 0
     cost = np.where(moves, costs.whole[np.maximum(arc, 0)], 0) if costs.whole.size else np.zeros(key.size, np.int64)
     return moves, cost, np.where(moves, key - loc + np.maximum(next_hop, 0), key)
-
-
-def _changed_potentials(
-    overlay: Overlay, network: LinkData, block: DestinationBlock, base: NDArray[Any], key: NDArray[np.int64]
-) -> NDArray[Any]:
-    """Return the path cost of each entry in `key` in its own colour, summed by pointer doubling."""
-    n, costs = overlay.n, network.costs
-    moves, cost, onward = _first_hops(overlay, network, key)
-    place = Finder(key).find(onward)
-    inside = moves & (place >= 0)
-    # A path that leaves the changed entries continues in the base. A pointer to itself marks the end.
-    pointer = np.where(inside, place, np.arange(key.size))
-    leaves = moves & ~inside
-    rest = np.full(key.size, costs.infinite, costs.whole.dtype)
-    rest[leaves] = cost[leaves] + base.reshape(-1)[_cells_in(overlay, block, onward[leaves])]
-    total = np.where(inside, cost, 0)
-    span = 1
-    while span < n:
-        further = pointer[pointer]
-        if np.array_equal(further, pointer):
-            break
-        total = total + total[pointer]  # a finished path adds no cost
-        pointer = further
-        span *= 2
-    # Any path that is still inside the changed entries is a loop.
-    cost = np.where(inside[pointer], costs.infinite, total + rest[pointer])
-    return np.where(np.asarray(cost >= costs.infinite, bool), costs.infinite, cost)

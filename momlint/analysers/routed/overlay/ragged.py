@@ -17,6 +17,11 @@ def segment_starts(values: NDArray[np.integer]) -> NDArray[np.intp]:
     return np.flatnonzero(np.concatenate(([True], values[1:] != values[:-1])))
 
 
+def run_numbers(starts: NDArray[np.intp], size: int) -> NDArray[np.intp]:
+    """Return the number of the run that each position is in. Starts ``[0, 2]`` and size 3 give ``[0, 0, 1]``."""
+    return np.arange(starts.size).repeat(np.diff(starts, append=size))
+
+
 def distinct(values: NDArray[T]) -> NDArray[T]:
     """Return the sorted distinct values.
 
@@ -36,6 +41,14 @@ def ramp(times: NDArray[np.integer]) -> NDArray[np.intp]:
     return np.arange(int(times.sum())) - np.repeat(first, times)
 
 
+def runs(first: NDArray[np.integer], times: NDArray[np.integer]) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+    """Return the sorted pairs (i, position) for the ``times[i]`` positions from ``first[i]``."""
+    which = np.arange(times.size).repeat(times)
+    position = (first + times - times.cumsum())[which]
+    position += np.arange(which.size)
+    return which, position
+
+
 class ValueIndex:
     """Indexes the positions of an array by their values, from 0 to `size` - 1. Other values are ignored."""
 
@@ -49,9 +62,8 @@ class ValueIndex:
     def members(self, wanted: NDArray[np.integer]) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
         """Return the sorted pairs (i, position) for which ``values[position] == wanted[i]``."""
         first = self._start[wanted]
-        times = self._start[wanted + 1] - first
-        which = np.arange(wanted.size).repeat(times)
-        return which, self._order[(first + times - times.cumsum())[which] + np.arange(which.size)]
+        which, position = runs(first, self._start[wanted + 1] - first)
+        return which, self._order[position]
 
 
 def without(values: NDArray[np.int64], gone: NDArray[np.int64]) -> NDArray[np.int64]:

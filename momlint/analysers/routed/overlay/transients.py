@@ -26,13 +26,14 @@ from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData,
 from momlint.analysers.routed.overlay.following import entry, live_arc
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.keys import Keys
-from momlint.analysers.routed.overlay.ragged import Finder, distinct, ramp, segment_starts
+from momlint.analysers.routed.overlay.ragged import distinct, ramp, run_numbers, segment_starts
+from momlint.analysers.routed.overlay.subtrees import Subtrees, Upstream
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
 #: The number of entries per batch.
-_RUN = 1 << 21
+_RUN = 1 << 15
 #: Marks a path that reaches the destination or is dropped before the next changed entry.
 _OUT = -1
 
@@ -162,6 +163,10 @@ def loop_entries_in(
         # No next hop leads through a non-transit broker, so its entry is on a cycle only if it names the broker itself.
         loc = part.keys.loc_of(part.delta_key)
         part = part.with_deltas(overlay.transit[loc] | (part.delta_next == loc))
+    # A message that has arrived uses no entry.
+    part = part.with_deltas(part.keys.dest_of(part.delta_key) != part.keys.loc_of(part.delta_key))
+    if not part.delta_key.size:
+        return _concatenate([])
     column = _base_column(overlay, block, network.hops)
     already_loops = _looping_columns(column)
     group = part.keys.column_of(part.delta_key)
@@ -169,12 +174,10 @@ def loop_entries_in(
     if within is not None:
         chosen = chosen[np.isin(group[chosen], within.columns)]
     # Split batches only between (colour, destination) groups, so that no cycle is divided.
-    parts = [
-        _Union(
-            overlay=part, block=block, network=network, column=column, chosen=chosen[first:last], phase=phase
-        ).looping()
-        for first, last in _batches(group[chosen])
-    ]
+    subtrees, parts = Subtrees(column), []
+    for first, last in _batches(group[chosen]):
+        union = _Union(part, block, network, column=column, subtrees=subtrees, chosen=chosen[first:last], phase=phase)
+        parts.append(union.looping())
     return _concatenate(parts)
 
 
@@ -273,13 +276,6 @@ def _looping_columns(column: NDArray[np.int32]) -> NDArray[np.bool_]:
     return np.logical_not(arrived.all(axis=1))
 
 
-def _dead_hops(network: LinkData) -> NDArray[np.bool_]:
-    """Return a mask (bool[C, H + 1]) of the failed hops per colour. The last column serves index -1 and is false."""
-    dead = np.zeros((network.overlay.colours, network.hops.tail.size + 1), np.bool_)
-    dead[network.dead.colour, network.dead.hop] = True
-    return dead
-
-
 class _Union:
     """The combined graph of normal and failure next hops for a batch of changed entries."""
 
@@ -289,37 +285,45 @@ class _Union:
         block: DestinationBlock,
         network: LinkData,
         column: NDArray[np.int32],
+        subtrees: Subtrees,
         chosen: NDArray[np.intp],
         phase: Phase,
     ) -> None:
         """Build the graph for the chosen route changes, which must be complete for each colour and destination.
 
-        `overlay` holds only the deltas of `block`, and `column` holds the block's normal next hops.
+        `overlay` holds only the deltas of `block`, and `column` and `subtrees` hold the block's normal next hops.
         """
-        self.n = overlay.n
         self.overlay = overlay
         self.network = network.hops
-        self.column = column
-        self.first = block.first
         self.key = overlay.delta_key[chosen]
-        self.finder = Finder(self.key)
         self.group, self.loc = overlay.keys.column_and_loc(self.key)
         self.colour, self.dest = overlay.keys.split_column(self.group)
-        self.dead = _dead_hops(network) if phase == "failed" else None
-        entries = np.arange(chosen.size)
-        before = self._carried(entries, column[self.dest - self.first, self.loc])
-        self.before = self._follow(entries, before)
+        self.dead = network.dead_mask if phase == "failed" else None
+        starts = segment_starts(self.group)
+        self._number = run_numbers(starts, self.key.size)
+        self._row_start = overlay.keys.cell(self.dest - block.first, 0)
+        self._upstream = Upstream(subtrees, starts.size, self._number, self._row_start + self.loc)
+        self._next_change = self._next_changes(column, self.colour[starts])
+        self.before = self._follow(column.ravel()[self._row_start + self.loc])
         hop = overlay.delta_next[chosen]
-        known = (hop != NO_HOP) & (self.dest != self.loc)
+        known = hop != NO_HOP
         declared = known & (self.network.index[self.loc, np.maximum(hop, 0)] >= 0)
-        after = np.where(declared | (known & (hop == self.loc)), hop, np.int32(NO_HOP))
-        self.after = self._follow(entries, self._carried(entries, after))
+        self.after = self._follow(np.where(declared | (known & (hop == self.loc)), hop, np.int32(NO_HOP)))
 
-    def _carried(self, entries: NDArray[np.intp], hop: NDArray[np.int32]) -> NDArray[np.int32]:
-        """Return each routing entry's next hop, or `NO_HOP` if that hop is down while brokers switch tables."""
-        return self._alive(self.colour[entries], self.loc[entries], hop)
+    def _next_changes(self, column: NDArray[np.int32], colours: NDArray[np.int64]) -> NDArray[np.int32]:
+        """Return the first changed entry on the path from each upstream entry. An extra element serves index -1."""
+        upstream = self._upstream
+        if self.dead is None:
+            change, _ = upstream.next_marks()
+        else:
+            hop = column.ravel()[upstream.cell]
+            is_dropped = self._alive(colours[upstream.group], self.overlay.keys.loc_of(upstream.cell), hop) != hop
+            change, drops = upstream.next_marks(is_dropped.astype(np.int64))
+            change[drops > 0] = _OUT
+        return np.append(change, _OUT).astype(np.int32)
 
     def _alive(self, colour: NDArray[np.int64], loc: NDArray[np.int64], hop: NDArray[np.int32]) -> NDArray[np.int32]:
+        """Return each next hop, or `NO_HOP` if that hop is down while brokers switch tables."""
         if self.dead is None:
             return hop
         # A missing hop stays missing. A hop to the broker itself fails only if that broker fails.
@@ -327,26 +331,14 @@ class _Union:
         dead |= (hop == loc) & self.overlay.failed_broker[colour, loc]
         return np.where(dead, np.int32(NO_HOP), hop)
 
-    def _follow(self, entries: NDArray[np.intp], hop: NDArray[np.int32]) -> NDArray[np.int32]:
-        """Follow the normal routes from each hop to the next routing entry that the failure changes.
+    def _follow(self, hop: NDArray[np.int32]) -> NDArray[np.int32]:
+        """Follow the normal routes from a hop of each changed entry to the next changed entry.
 
         Return the index of that entry, or `_OUT` if there is none.
         """
-        reached = np.full(entries.size, _OUT, np.int32)
-        going = np.flatnonzero((hop != NO_HOP) & (hop != self.dest[entries]))
-        loc = hop[going].astype(np.int64)
-        for _ in range(self.n):
-            if not going.size:
-                break
-            key = self.overlay.keys.in_column(self.group[entries[going]], loc)
-            at = self.finder.find(key)
-            met = at >= 0
-            reached[going[met]] = at[met]
-            going, loc = going[~met], loc[~met]
-            colour, dest = self.colour[entries[going]], self.dest[entries[going]]
-            onward = self._alive(colour, loc, self.column[dest - self.first, loc])
-            moves = (onward != NO_HOP) & (onward != dest)
-            going, loc = going[moves], onward[moves].astype(np.int64)
+        hop = self._alive(self.colour, self.loc, hop)
+        reached = self._next_change[self._upstream.find(self._number, self._row_start + np.maximum(hop, 0))]
+        reached[hop == NO_HOP] = _OUT
         return reached
 
     def looping(self) -> LoopEntries:

@@ -14,8 +14,8 @@ import gc
 import io
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import chain, islice
-from typing import BinaryIO
+from itertools import chain, islice, repeat
+from typing import BinaryIO, TextIO
 
 import numpy as np
 from numpy.typing import NDArray
@@ -78,66 +78,100 @@ def _encoding(data: BinaryIO) -> str:
     return "utf-16" if start in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig"
 
 
-def _csv_parts(stream: Iterable[str], names: TableNames) -> Iterator[RouteBatch]:
+def _csv_parts(stream: TextIO, names: TableNames) -> Iterator[RouteBatch]:
     """Yield batches of rows. At an invalid line, yield the earlier rows and then raise `Unreadable`."""
-    lines = iter(stream)
-    top = list(islice(lines, HEADER_LINES))
+    top = list(islice(stream, HEADER_LINES))
     skipped, delimiter = find_header(top, ("broker",))
-    numbered = records(chain(top[skipped:], lines), delimiter, skipped)
-    batch: list[tuple[int, list[str]]] = []
-    characters = 0
-    failure: Unreadable | None = None
-    at: dict[str, int] = {}
+    header, waiting = top[skipped : skipped + 1], top[skipped + 1 :]
+    numbered = records(chain(header, waiting, stream), delimiter, skipped)
     try:
         columns = column_names(next(numbered)[1])
         check_columns(columns, skipped + 1)
         at = {name: columns.index(name) for name in (*COLUMNS, EXCEPT) if name in columns}
+        if '"' not in header[0]:
+            last_line = skipped + 1
+            while True:
+                if len(waiting) < _CSV_ROWS:
+                    waiting = waiting + stream.readlines(_CSV_TEXT)
+                cells = _plain_columns(waiting[:_CSV_ROWS], delimiter, len(columns), at["broker"])
+                if cells is None:
+                    break
+                count = len(cells[0])
+                yield _csv_part(range(last_line + 1, last_line + 1 + count), cells, at, names)
+                last_line, waiting = last_line + count, waiting[count:]
+                if count == _CSV_ROWS:
+                    announce_step(f"reading route {last_line:,}")
+            # The CSV parser reads the rest, as if the header were just above it.
+            numbered = islice(records(chain(header, waiting, stream), delimiter, last_line - 1), 1, None)
+        for batch in _batches(numbered):
+            lines, rows = zip(*batch, strict=True)
+            yield _csv_part(lines, list(zip(*rows, strict=True)), at, names)
+    except InvalidCsv as error:
+        raise Unreadable(error.message, error.help, error.line) from error
+
+
+def _plain_columns(lines: Sequence[str], delimiter: str, width: int, filled: int) -> list[list[str]] | None:
+    """Split some lines into columns, several times as fast as the CSV parser.
+
+    Return None unless they fit a batch, and each has `width` cells, no quotes and some text in the column `filled`.
+    """
+    text = "".join(lines)
+    if len(text) >= _CSV_TEXT or '"' in text or set(map(str.count, lines, repeat(delimiter))) != {width - 1}:
+        return None
+    text = text.replace("\r\n", "\n").replace("\r", "\n").removesuffix("\n")
+    cells = text.replace("\n", delimiter).split(delimiter)
+    columns = [cells[index::width] for index in range(width)]
+    return columns if all(map(str.strip, columns[filled])) else None
+
+
+def _batches(numbered: Iterable[tuple[int, list[str]]]) -> Iterator[list[tuple[int, list[str]]]]:
+    """Divide (line number, fields) records. At an invalid line, yield the earlier ones and then raise `InvalidCsv`."""
+    batch: list[tuple[int, list[str]]] = []
+    characters = 0
+    failure: InvalidCsv | None = None
+    try:
         for line, record in numbered:
             batch.append((line, record))
             characters += sum(map(len, record))
             if len(batch) == _CSV_ROWS or characters >= _CSV_TEXT:
                 announce_step(f"reading route {line:,}")
-                yield _csv_part(batch, at, names)
+                yield batch
                 batch, characters = [], 0
     except InvalidCsv as error:
-        failure = Unreadable(error.message, error.help, error.line)
+        failure = error
     if batch:
-        yield _csv_part(batch, at, names)
+        yield batch
     if failure is not None:
         raise failure
 
 
-def _csv_part(batch: Sequence[tuple[int, list[str]]], at: Mapping[str, int], names: TableNames) -> RouteBatch:
-    """Convert (line number, fields) records to rows. `at` maps each column name to its field index."""
-    lines = [line for line, _ in batch]
-    columns = list(zip(*(record for _, record in batch), strict=True))
+def _csv_part(
+    lines: Sequence[int], columns: Sequence[Sequence[str]], at: Mapping[str, int], names: TableNames
+) -> RouteBatch:
+    """Convert the cells of some rows, given their line numbers. `at` maps each column name to its index."""
 
     def ids(column: str) -> NDArray[np.int32]:
         texts, brokers = columns[at[column]], names.brokers_in(column)
         # A broker may be quoted like a colour. An exact name wins over a quoted one.
         known = {**{cell_name(name): index for name, index in brokers.items()}, **brokers}
-        indices = [known.get(text, -1) for text in texts]
-        if -1 in indices:
-            for index, text in enumerate(texts):
-                if indices[index] < 0:
-                    name = text.strip()
-                    indices[index] = known.get(name, -1)
-                    if indices[index] < 0:
-                        names.miss("broker" if name else "field", name or column, lines[index])
-        return np.array(indices, np.int32)
+        indices = np.fromiter(map(known.get, texts, repeat(-1)), np.int32, len(texts))
+        for index in np.flatnonzero(indices < 0).tolist():
+            name = texts[index].strip()
+            indices[index] = known.get(name, -1)
+            if indices[index] < 0:
+                names.miss("broker" if name else "field", name or column, lines[index])
+        return indices
 
-    cells = columns[at["colours"]] if "colours" in at else ("",) * len(batch)
-    inverted = np.zeros(len(batch), bool)
+    cells = columns[at["colours"]] if "colours" in at else ("",) * len(lines)
+    inverted = np.zeros(len(lines), bool)
     if EXCEPT in at:
         # A row with a blank `colours` cell uses its `except` cell. Filling both is an error.
         excepted = columns[at[EXCEPT]]
-        blank = [not cell.strip() for cell in cells]
-        for index, cell in enumerate(excepted):
-            if cell and not blank[index] and cell.strip():
-                names.problems.append(both_given(lines[index]))
-                names.complete = False
-        cells = tuple(excepted[index] if empty else cells[index] for index, empty in enumerate(blank))
-        inverted[:] = blank
+        inverted = ~_are_filled(cells)
+        for index in np.flatnonzero(~inverted & _are_filled(excepted)).tolist():
+            names.problems.append(both_given(lines[index]))
+            names.complete = False
+        cells = [cell.strip() or exceptions for cell, exceptions in zip(cells, excepted, strict=True)]
     lengths, listed = _colour_lists(cells, lines, names)
     return tidy(
         colours=len(names.colours),
@@ -149,6 +183,10 @@ def _csv_part(batch: Sequence[tuple[int, list[str]]], at: Mapping[str, int], nam
         listed=listed,
         position=np.array(lines, np.int32),
     )
+
+
+def _are_filled(cells: Sequence[str]) -> NDArray[np.bool_]:
+    return np.fromiter(map(bool, map(str.strip, cells)), np.bool_, len(cells))
 
 
 def _colour_lists(

@@ -20,8 +20,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.keys import Keys, Packing
 from momlint.analysers.routed.overlay.ragged import among, distinct, ramp
+from momlint.analysers.routed.overlay.subtrees import Subtrees, Upstream
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -101,26 +103,16 @@ class EntryGraph:
         Each entry is an index into `_overrides`, or `_NONE`.
         """
         first_changed, lengths = np.full(len(to), _NONE), np.ones(len(to), np.int64)
-        going = np.flatnonzero(to != _NONE)
-        at, colour = to[going], colour[going]
-        # Detect loops with Brent's algorithm: compare with a checkpoint that moves whenever the path length doubles.
-        checkpoint, steps = at, 0
-        while len(going):
-            key = self._with_colour.pack(at, colour)
-            index = np.minimum(np.searchsorted(self._overrides, key), len(self._overrides) - 1)
-            hit = self._overrides[index] == key
-            first_changed[going[hit]], lengths[going[hit]] = index[hit], steps + 1
-            onward = self._next[at]
-            in_transit = ~hit & (onward != _NONE) & (onward != checkpoint)
-            going, at, colour, checkpoint = (
-                going[in_transit],
-                onward[in_transit],
-                colour[in_transit],
-                checkpoint[in_transit],
-            )
-            steps += 1
-            if steps & (steps - 1) == 0:
-                checkpoint = at
+        if not len(to):
+            return first_changed, lengths
+        cell = self._with_colour.first(self._overrides)
+        group = self._with_colour.pack(self._place.first(cell), colour)
+        groups = len(self._walks.dests) * len(self._walks.colours)
+        upstream = Upstream(Subtrees(np.maximum(self._walks.moves.base, NO_HOP)), groups, group, cell)
+        mark, hops = upstream.next_marks(np.ones(upstream.cell.size, np.int64))
+        entry = upstream.find(group, to)
+        meets = np.flatnonzero((to != _NONE) & (entry >= 0))
+        first_changed[meets], lengths[meets] = mark[entry[meets]], hops[entry[meets]] + 1
         return first_changed, lengths
 
     @property

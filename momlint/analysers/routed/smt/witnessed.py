@@ -65,6 +65,8 @@ _PAIRS_PER_BROKER, _SEARCH_WITH_LEAVES = 32, 50
 _BROKERS_MET = 16
 #: The routing entries in a batch of destinations, and the brokers and arcs in a batch of colours.
 _ENTRIES, _CELLS = 100_000, 8_000_000
+#: The base entries and deltas in a block of destinations. Each block scans all the pairs of a query.
+_BLOCK = 1 << 20
 
 #: The witness of delivery, of connectivity, or of connectivity with non-transit brokers.
 _Witness: TypeAlias = Literal["hops", "parts", "leaves"]
@@ -293,7 +295,7 @@ def _is_split(part: NDArray[np.int64], up: NDArray[np.bool_]) -> bool:
 
 def _sections(overlay: Overlay, question: RoutingQuery) -> Iterator[PathScript]:
     """Yield the `walks` of a query. The encoder copies its deltas, so it gets one block of destinations at a time."""
-    for block in blocks(overlay):
+    for block in blocks(overlay, _BLOCK):
         inside = (question.dests >= block.first) & (question.dests < block.last)
         if inside.any():
             part = replace(question, sources=question.sources[inside], dests=question.dests[inside])

@@ -7,24 +7,24 @@ state has exactly one successor, so each temporal operator takes a few array pas
 `alternatives` checks the other paths.
 
 The checker simplifies the formula for each destination and for each class of colours and sources that it cannot
-distinguish. Most specifications name their endpoints, which leaves one routing column. A column that colours share with
-the base table is checked once.
+distinguish. Most specifications name their endpoints, which leaves one routing column. The module `states` merges the
+paths that a colour shares with normal operation, so that they are checked once.
 
 A *colour* is a failure scenario.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.moves import Moves
 from momlint.analysers.routed.overlay.moves import moves as moves_of
 from momlint.analysers.routed.specs.lasso import ALIKE, Lasso, TracedMessage, trace_of
+from momlint.analysers.routed.specs.states import PathStates, path_states
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.formula import (
     Atom,
@@ -51,11 +51,8 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
 
-#: The maximum number of truth values in one array.
-_BLOCK = 1 << 22
 
-
-class _Valuation(NamedTuple):
+class InitialState(NamedTuple):
     """A failing initial state. The field order determines which one is reported."""
 
     colour: int
@@ -78,7 +75,7 @@ def decide_walks(
 
     Raises `GaveUp` after `deadline`, a `cpu_seconds` value. `moves` may be precomputed.
     """
-    search = _Search(overlay, names, deadline, moves or moves_of(overlay), is_client)
+    search = PathChecker(overlay, names, deadline, moves or moves_of(overlay), is_client)
     first = search.first_failing(formula)
     if first is None:
         return SpecTrue()
@@ -90,14 +87,17 @@ def destinations_read(names: SpecVocabulary, formula: Formula) -> set[int]:
     return {dest for dest, _, _ in _by_destination(names, formula)}
 
 
-def _by_destination(names: SpecVocabulary, formula: Formula) -> Iterator[tuple[int, Formula, Sequence[int]]]:
+def _by_destination(
+    names: SpecVocabulary, formula: Formula, among: Container[int] | None = None
+) -> Iterator[tuple[int, Formula, Sequence[int]]]:
     """Yield each destination for which a formula may be false, the simplified formula, and the topics that go there."""
     for for_topic, topics in by_topic(names, formula):
         topics_to: dict[int, list[int]] = {}
         for topic in topics:
             dests = range(len(names.brokers)) if topic < 0 else names.topics[topic].subscribers
             for dest in dests:
-                topics_to.setdefault(dest, []).append(topic)
+                if among is None or dest in among:
+                    topics_to.setdefault(dest, []).append(topic)
         for dest, carried in topics_to.items():
             by_dest = fold(for_topic, partial(_with_dest, dest=dest))
             if by_dest != TruthValue(value=True):
@@ -125,7 +125,7 @@ def _with_dest(atom: Atom, dest: int) -> Atom:
     return _known(atom, "dest", dest)
 
 
-class _Search:
+class PathChecker:
     """Finds the first initial state of the path model in which a formula is false."""
 
     def __init__(
@@ -144,7 +144,6 @@ class _Search:
         self._takeover = {} if is_client is None else names.takeover
         self.is_client = np.array(is_client or [False] * overlay.n)
         self.publishers_move, self.subscribers_move = (self._moving(role) for role in ROLES)
-        self._moves_publishers = np.asarray(self.publishers_move.any(axis=1))
 
     def _moving(self, role: Role) -> NDArray[np.bool_]:
         """Mark the brokers whose publishers or subscribers are at a failover target in each colour (bool[C, N])."""
@@ -156,25 +155,37 @@ class _Search:
 
     # Choosing the initial states to check
 
-    def first_failing(self, formula: Formula) -> _Valuation | None:
-        """Return the first initial state in which the formula is false, or None."""
-        first: _Valuation | None = None
-        for dest, by_dest, topics in _by_destination(self.names, formula):
-            may_start = self._sources(topics)
-            may_start &= ~(self.is_client | self.is_client[dest]) | (np.arange(self.n) == dest)
-            if not may_start.any():
+    def first_failing(self, formula: Formula, dests: Container[int] | None = None) -> InitialState | None:
+        """Return the first initial state in which the formula is false, or None.
+
+        `dests` limits the destinations, and the overlay needs only their next hops. The least result of several
+        blocks of destinations is that of all.
+        """
+        cases: dict[int, list[tuple[Formula, Sequence[int]]]] = {}
+        for dest, by_dest, topics in _by_destination(self.names, formula, dests):
+            cases.setdefault(dest, []).append((by_dest, topics))
+        failing: list[InitialState] = []
+        for dest, states in zip(cases, path_states(self.moves, list(cases)), strict=True):
+            for by_dest, topics in cases[dest]:
+                failing += self._failing_towards(dest, states, by_dest, topics)
+        return min(failing, default=None)
+
+    def _failing_towards(
+        self, dest: int, states: PathStates, formula: Formula, topics: Sequence[int]
+    ) -> Iterator[InitialState]:
+        """Yield the first failing initial state of each class of colours and sources that has one."""
+        may_start = self._sources(topics)
+        may_start &= ~(self.is_client | self.is_client[dest]) | (np.arange(self.n) == dest)
+        if not may_start.any():
+            return
+        for folded, colours in self._colours(formula):
+            if folded == TruthValue(value=True):
                 continue
-            for folded, colours in self._colours(by_dest):
-                if folded == TruthValue(value=True):
-                    continue
-                key = self._column_failing(folded, dest, colours, may_start)
-                if key is None:
-                    continue
-                colour, source = key
+            is_checked = np.zeros(len(self.down), np.bool_)
+            is_checked[colours] = ~self.subscribers_move[colours, dest]
+            for colour, source in self._column_failing(folded, states.in_colours(is_checked), is_checked, may_start):
                 topic = next(topic for topic in topics if self._sources([topic])[source])
-                candidate = _Valuation(colour, source, dest, topic)
-                first = candidate if first is None else min(first, candidate)
-        return first
+                yield InitialState(colour, source, dest, topic)
 
     def _sources(self, topics: Sequence[int]) -> NDArray[np.bool_]:
         """Mark the brokers that publish one of the topics. Each broker publishes topic -1."""
@@ -192,48 +203,41 @@ class _Search:
     # One destination, one class of colours
 
     def _column_failing(
-        self, formula: Formula, dest: int, colours: NDArray[np.int64], may_start: NDArray[np.bool_]
-    ) -> tuple[int, int] | None:
-        """Return the first colour and source broker whose path to a destination violates a formula, or None.
+        self, formula: Formula, states: PathStates, is_checked: NDArray[np.bool_], may_start: NDArray[np.bool_]
+    ) -> Iterator[tuple[int, int]]:
+        """Yield the first colour and source broker whose path violates a formula, for each class of sources.
 
-        The formula refers only to `src` and `loc`.
+        The formula refers only to `src` and `loc`. `states` holds only the colours that `is_checked` marks.
         """
-        n, colours = self.n, colours[~self.subscribers_move[colours, dest]]
-        firsts = Keys(n).pack(colours, dest, 0)
-        starts, ends = np.searchsorted(self.moves.key, firsts), np.searchsorted(self.moves.key, firsts + n)
-        differs = (starts < ends) | self._moves_publishers[colours]
-        # All colours without their own routing entries behave alike, so check only the first.
-        is_checked = differs.copy()
-        if not differs.all():
-            is_checked[np.flatnonzero(~differs)[0]] = True
-        chosen = np.flatnonzero(is_checked)
+        n, evaluator = self.n, _Evaluator(states)
         sources = [atom.values for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == "src"]
         related = any(isinstance(atom, Same) for atom in atoms(formula))
         classes = [[source] for source in range(n)] if related else _classes(n, sources)
-        best: tuple[int, int] | None = None
         for members in classes:
-            starting = [source for source in members if may_start[source]]
-            if not starting:
+            is_starting = np.zeros(n, np.bool_)
+            is_starting[members] = True
+            is_starting &= may_start
+            if not is_starting.any():
                 continue
             folded = fold(formula, partial(_with_source, source=members[0]))
             if folded == TruthValue(value=True):
                 continue
-            step = max(1, _BLOCK // n)
-            for first in range(0, chosen.size, step):
-                self._check_time()
-                block = chosen[first : first + step]
-                successor = np.tile(self.moves.base[dest], (block.size, 1))
-                for row, which in enumerate(block.tolist()):
-                    overrides = slice(starts[which], ends[which])
-                    successor[row, self.moves.key[overrides] - firsts[which]] = self.moves.next[overrides]
-                holds = (_Columns(successor).holds(folded) | self.publishers_move[colours[block]])[:, starting]
-                failing = np.flatnonzero(~holds.all(axis=1))
-                if failing.size:
-                    row = int(failing[0])
-                    candidate = (int(colours[block[row]]), starting[int(np.flatnonzero(~holds[row])[0])])
-                    best = candidate if best is None else min(best, candidate)
-                    break
-        return best
+            self._check_time()
+            fails = ~evaluator.holds(folded) & is_starting[states.loc]
+            if fails.any():
+                yield from self._first_marked(states, fails, is_checked)
+
+    def _first_marked(
+        self, states: PathStates, is_marked: NDArray[np.bool_], is_checked: NDArray[np.bool_]
+    ) -> Iterator[tuple[int, int]]:
+        """Yield the first checked colour and broker whose state is marked, unless its publishers have moved."""
+        n = self.n
+        by_colour = is_checked[:, None] & is_marked[:n]
+        by_colour[states.colour, states.loc[n:]] = is_marked[n:]
+        by_colour &= ~self.publishers_move
+        colour, source = divmod(int(by_colour.argmax()), n)
+        if by_colour[colour, source]:
+            yield colour, source
 
     def _check_time(self) -> None:
         if self.deadline is not None and cpu_seconds() > self.deadline:
@@ -241,7 +245,7 @@ class _Search:
 
     # The counterexample
 
-    def trace(self, formula: Formula, at: _Valuation) -> SpecTrace:
+    def trace(self, formula: Formula, at: InitialState) -> SpecTrace:
         """Return the part of the message's path that shows the formula to be false."""
         column = self.moves.column(at.colour, at.dest).tolist()
         walk, visited = [at.source], set()
@@ -299,42 +303,35 @@ def _classes(count: int, sets: Sequence[frozenset[int]]) -> list[list[int]]:
     return sorted(sorted(members) for members in classes.values())
 
 
-class _Columns:
-    """Evaluates formulas about a message's location on K next-hop tables of N brokers at once."""
+class _Evaluator:
+    """Evaluates formulas about a message's location in all states at once."""
 
-    def __init__(self, successor: NDArray[np.int32]) -> None:
-        rows, n = successor.shape
-        self.shape = (rows, n)
-        flat = (successor + (np.arange(rows, dtype=np.int64) * n)[:, None]).ravel()
-        #: The successors after 1, 2, 4, … steps, which together cover at least n steps.
-        self.powers = [flat]
-        while 1 << len(self.powers) <= n:
-            self.powers.append(self.powers[-1][self.powers[-1]])
+    def __init__(self, states: PathStates) -> None:
+        self._states = states
+        #: The successors after 1, 2, 4, … steps, as far as a formula has needed them.
+        self._powers = [states.successor]
 
     def holds(self, formula: Formula) -> NDArray[np.bool_]:
-        """Evaluate a formula at every broker of every next-hop table (bool[K, N])."""
-        return self._eval(formula).reshape(self.shape)
-
-    def _eval(self, formula: Formula) -> NDArray[np.bool_]:
+        """Evaluate a formula in every state."""
         match formula:
             case TruthValue(value):
-                return np.full(self.shape, value).ravel()
+                return np.full(self._states.loc.size, value)
             case VariableIn("loc", values):
-                row = np.zeros(self.shape[1], bool)
-                row[sorted(values)] = True
-                return np.tile(row, self.shape[0])
+                is_named = np.zeros(self._states.n, np.bool_)
+                is_named[sorted(values)] = True
+                return is_named[self._states.loc]
             case Not(operand):
-                return ~self._eval(operand)
+                return ~self.holds(operand)
             case BooleanOperation(operator, left, right):
-                return junction(operator, self._eval(left), self._eval(right))
+                return junction(operator, self.holds(left), self.holds(right))
             case TemporalOperation(operator, operand, left):
                 return self._path(ALIKE.get(operator, operator), operand, left)
         raise AssertionError(formula)
 
     def _path(self, operator: str, operand: Formula, left: Formula | None) -> NDArray[np.bool_]:
-        goal = self._eval(operand)
+        goal = self.holds(operand)
         if operator == "EX":
-            result: NDArray[np.bool_] = goal[self.powers[0]]
+            result: NDArray[np.bool_] = goal[self._states.successor]
             return result
         if operator == "EF":
             return self._until(None, goal)
@@ -342,16 +339,22 @@ class _Columns:
             return ~self._until(None, ~goal)
         assert left is not None
         if operator == "EU":
-            return self._until(self._eval(left), goal)
+            return self._until(self.holds(left), goal)
         assert operator == "V"
-        return ~self._until(~self._eval(left), ~goal)
+        return ~self._until(~self.holds(left), ~goal)
 
     def _until(self, meanwhile: NDArray[np.bool_] | None, goal: NDArray[np.bool_]) -> NDArray[np.bool_]:
         """Evaluate the temporal operator "until" as a least fixpoint. Round k covers 2^k - 1 hops."""
         reached, passing = goal, meanwhile
-        for jump in self.powers:
-            ahead = reached[jump]
-            reached = reached | (ahead if passing is None else passing & ahead)
+        for level in range(self._states.n.bit_length()):  # A path visits at most n states.
+            if level == len(self._powers):
+                self._powers.append(self._powers[-1][self._powers[-1]])
+            jump = self._powers[level]
+            gained = reached[jump] & ~reached
             if passing is not None:
+                gained &= passing
                 passing = passing & passing[jump]
+            if not gained.any():
+                break
+            reached = reached | gained
         return reached
