@@ -7,6 +7,15 @@ import pytest
 
 _BRIDGED = "momlint.analysers.bridged"
 _ROUTED = "momlint.analysers.routed"
+
+
+def _is_half_dense(model) -> bool:
+    """Let about half of the files measure their budgets in an overlay, and the others route by route."""
+    from momlint.analysers.routed.recovery.implied import implied_failures
+
+    return len(model.arcs_of_link) % 2 == 0 and not implied_failures(model.topology).beyond
+
+
 #: Each threshold above which a check takes a faster way, with the value that makes a small file take that way.
 #: A limit at which a check gives up is not a threshold.
 THRESHOLDS = {
@@ -35,21 +44,28 @@ THRESHOLDS = {
     f"{_BRIDGED}.search.following._FEW": 0,
     f"{_BRIDGED}.search.scope.FEW": 0,
     f"{_ROUTED}.analyser.MANY_BROKERS": 0,
+    f"{_ROUTED}.budgets.search.has_dense_routes": _is_half_dense,
     f"{_ROUTED}.checks.find_cut_beyond_uplink.MANY_UNPROTECTED": 0,
     f"{_ROUTED}.checks.find_detour._BLOCK": 50,
     f"{_ROUTED}.diagnosis.blame._BROKERS_PER_DESTINATION": 0,
+    f"{_ROUTED}.overlay.arcs._COLOURS": 3,
     f"{_ROUTED}.overlay.arcs._DENSE_CELLS": 0,
     f"{_ROUTED}.overlay.arcs._FEW_ARCS": 0,
+    f"{_ROUTED}.overlay.columns._BLOCK": 50,
     f"{_ROUTED}.overlay.dead_ends._MANY": 0,
     f"{_ROUTED}.overlay.dead_ends._SHARE": 0,
     f"{_ROUTED}.overlay.entries_used.MANY_DELTAS": 0,
+    f"{_ROUTED}.overlay.healing._ENTRIES": 20,
     f"{_ROUTED}.overlay.needs._SPARSE": 0,
     f"{_ROUTED}.overlay.paths._LONG_ROW": 3,
     f"{_ROUTED}.overlay.paths._RUSTWORKX_FROM": 0,
+    f"{_ROUTED}.overlay.potentials._SUSPECTS": 10,
     f"{_ROUTED}.overlay.routing._BLOCK": 50,
     f"{_ROUTED}.overlay.subnetworks._DESTINATIONS": 5,
+    f"{_ROUTED}.overlay.transients._RUN": 10,
     f"{_ROUTED}.smt.witnessed.SEARCH_UP_TO": 0,
     f"{_ROUTED}.smt.witnessed.expected_run_seconds": lambda overlay: 0,
+    f"{_ROUTED}.specs.states._BLOCK": 100,
 }
 
 

@@ -275,9 +275,11 @@ class _Network:
 
 def _distances_via(candidates: _Candidates, core_distance: NDArray[Any]) -> NDArray[Any]:
     """Return the distance over each candidate. An unaffected neighbour keeps its normal distance."""
-    if not core_distance.size:
-        return candidates.normal + candidates.cost
-    return np.where(candidates.inner < 0, candidates.normal, core_distance[candidates.inner]) + candidates.cost
+    onward = candidates.normal
+    if core_distance.size:
+        onward = np.where(candidates.inner < 0, onward, core_distance[candidates.inner])
+    via: NDArray[Any] = onward + candidates.cost
+    return via
 
 
 def _batches(ordered: NDArray[np.int64], most: int) -> Iterator[tuple[int, int]]:

@@ -94,7 +94,8 @@ class Potentials:
             pointer = further
         # Any path that is still inside the core is a loop.
         of_turn = np.where(inside[pointer], infinite, np.minimum(total + rest[pointer], infinite))
-        return np.minimum(distance + of_turn[next_turn], infinite)
+        value: NDArray[Any] = np.minimum(distance + of_turn[next_turn], infinite)
+        return value
 
     def _leaves(self, hop: NDArray[np.int32], group: NDArray[np.int64], cell: NDArray[np.int64]) -> _Entries:
         """Return the costs of the affected leaves, given the leaves' normal next hops and their turns."""
@@ -175,7 +176,7 @@ class Potentials:
         is_down = overlay.failed_link[colour, overlay.arc_link[arc]]
         is_down |= overlay.failed_broker[colour, overlay.arc_head[arc]]
         is_down |= overlay.failed_broker[colour, overlay.arc_tail[arc]]
-        return key[~is_down]
+        return key.compress(~is_down)
 
 
 def _are_shortest(

@@ -144,6 +144,7 @@ class PathChecker:
         self._takeover = {} if is_client is None else names.takeover
         self.is_client = np.array(is_client or [False] * overlay.n)
         self.publishers_move, self.subscribers_move = (self._moving(role) for role in ROLES)
+        self._last_classes: tuple[tuple[frozenset[int], ...], list[NDArray[np.int64]]] | None = None
 
     def _moving(self, role: Role) -> NDArray[np.bool_]:
         """Mark the brokers whose publishers or subscribers are at a failover target in each colour (bool[C, N])."""
@@ -212,20 +213,26 @@ class PathChecker:
         n, evaluator = self.n, _Evaluator(states)
         sources = [atom.values for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == "src"]
         related = any(isinstance(atom, Same) for atom in atoms(formula))
-        classes = [[source] for source in range(n)] if related else _classes(n, sources)
+        classes = np.arange(n)[:, None] if related else self._source_classes(tuple(sources))
         for members in classes:
             is_starting = np.zeros(n, np.bool_)
             is_starting[members] = True
             is_starting &= may_start
             if not is_starting.any():
                 continue
-            folded = fold(formula, partial(_with_source, source=members[0]))
+            folded = fold(formula, partial(_with_source, source=int(members[0])))
             if folded == TruthValue(value=True):
                 continue
             self._check_time()
             fails = ~evaluator.holds(folded) & is_starting[states.loc]
             if fails.any():
                 yield from self._first_marked(states, fails, is_checked)
+
+    def _source_classes(self, sets: tuple[frozenset[int], ...]) -> list[NDArray[np.int64]]:
+        """Group the brokers that belong to the same sets. Most destinations ask for the same ones."""
+        if self._last_classes is None or self._last_classes[0] != sets:
+            self._last_classes = sets, [np.array(members) for members in _classes(self.n, sets)]
+        return self._last_classes[1]
 
     def _first_marked(
         self, states: PathStates, is_marked: NDArray[np.bool_], is_checked: NDArray[np.bool_]

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.moves import Moves
 
 #: The most combinations of a destination, a colour and a broker in one batch. Few of them have a state.
-_BLOCK = 1 << 23
+_BLOCK = 1 << 24
 
 
 class PathStates(NamedTuple):
@@ -58,9 +58,9 @@ def _batch(moves: Moves, dests: NDArray[np.int64]) -> Iterator[PathStates]:
     base = moves.base[dests]
     # A group is a row of `base` with a colour.
     groups = Packing(moves.colours)
-    firsts = keys.pack(np.arange(moves.colours), dests[:, None], 0).ravel()
-    starts = np.searchsorted(moves.key, firsts)
-    group, change = runs(starts, np.searchsorted(moves.key, firsts + n) - starts)
+    firsts = keys.pack(np.arange(moves.colours)[:, None], dests, 0)
+    starts, ends = (np.searchsorted(moves.key, firsts + loc).T.ravel() for loc in (0, n))
+    group, change = runs(starts, ends - starts)
     changed_loc = keys.loc_of(moves.key[change])
     subtrees = Subtrees(np.where(base == brokers, np.int32(NO_HOP), base))
     states = Upstream(subtrees, firsts.size, group, keys.cell(groups.first(group), changed_loc))

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from momlint.analysers.routed.forwarding_rules import forwarding_rules
@@ -19,6 +19,7 @@ from momlint.analysers.routed.smt.engine import SmtEngine
 from momlint.analysers.routed.smt.specifications import violation_script
 from momlint.analysers.routed.smv.models import OwnSpec, render_overlay
 from momlint.analysers.routed.specs import decide_spec
+from momlint.analysers.routed.specs.ctl import PathChecker
 from momlint.analysers.solving.nusmv import run
 from momlint.analysers.temporal.reading import read_spec
 from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecTrue
@@ -270,6 +271,19 @@ def test_random_formulas_by_nusmv(case: Case, seed: int) -> None:
         check_by_nusmv(program, overlay, names, content, logic)
         tree = random_formula(rng, overlay, names, topic=True, logic=logic)
         check_by_nusmv(program, overlay, names, [f"({text(tree, rng)}) | topic != t0"], logic)
+
+
+@settings(max_examples=examples(40), deadline=None)
+@given(overlays(max_n=6, max_colours=4), st.integers(0, 2**32))
+def test_blocks_of_destinations_give_the_first_failing_state_of_all(case: Case, seed: int) -> None:
+    rng = random.Random(seed)
+    overlay = case.overlay
+    names = names_for(overlay, rng)
+    read = read_spec(names, text(random_formula(rng, overlay, names, topic=False, logic="ctl"), rng), "ctl")
+    assume(not isinstance(read, SpecError) and read[1] == "overlay")
+    checker = PathChecker(overlay, names, None, moves(overlay), None)
+    firsts = [checker.first_failing(read[0], range(dest, dest + 2)) for dest in range(0, overlay.n, 2)]
+    assert min(filter(None, firsts), default=None) == checker.first_failing(read[0])
 
 
 def check_by_nusmv(program: str, overlay: Overlay, names: SpecVocabulary, content: list[str], logic: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from random import Random
 
 import numpy as np
 import pyarrow as pa
@@ -449,3 +450,21 @@ def test_writing_to_an_unsupported_extension_or_a_missing_folder(tmp_path: Path)
     for ending in ("csv", "parquet"):
         with pytest.raises(UsageError, match="cannot be written"):
             write_recovery(str(tmp_path / "nowhere" / f"a.{ending}"), table, BROKERS, COLOURS)
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_lines_without_quotes_read_as_the_csv_parser_reads_them(tmp_path: Path, monkeypatch, seed: int) -> None:  # type: ignore[no-untyped-def]
+    rng = Random(seed)
+    usual = ["1,2,2,1,", "2,1,1,,2", " 1 ,2,2, 1 2 ,", "2,1,1, , "]
+    unusual = ["", ",,,,", ",2,2,1,", "1,9,2,1,", "9,2,2,x,", "1,2,2,1,2", '1,2,2,"1\n2",', "1,2", "1,2,2,1,,"]
+    lines = rng.choices(usual, k=40)
+    for line in rng.sample(unusual, rng.randint(0, 3)):
+        lines.insert(rng.randrange(41), line)
+    text = "".join(rng.choice(("\n", "\r\n", "\r")) + line for line in lines) + rng.choice(("", "\n"))
+    monkeypatch.setattr("momlint.analysers.routed.recovery.csv_tables._CSV_ROWS", rng.choice((3, 7, 100)))
+    plain = csv(tmp_path, ("broker,to,via,colours,except" + text).encode())
+    # A quoted header sends every line to the parser.
+    parsed = csv(tmp_path, ('"broker",to,via,colours,except' + text).encode())
+    assert same(plain.table, parsed.table)
+    assert plain.table.position.tolist() == parsed.table.position.tolist()
+    assert (plain.problems, plain.complete) == (parsed.problems, parsed.complete)
