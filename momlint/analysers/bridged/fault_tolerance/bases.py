@@ -8,15 +8,16 @@ loop, duplicate or violation that its base lacks. The colours of a fleet have fe
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import NamedTuple
+from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
 from momlint.analysers.bridged.fault_tolerance.exemptions import Exempt, RequiredRoutes, ScenarioExemptions
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import counting_apart
+from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -28,6 +29,8 @@ from momlint.findings import Draft
 SHARE_FROM = 2
 #: At most this many bases keep their `_Chains`, whose size may be quadratic in the number of brokers.
 _MAX_KEPT = 64
+
+_Question: TypeAlias = Literal["faults", "violations"]
 
 
 class _Result(NamedTuple):
@@ -55,7 +58,7 @@ class _Base:
 
     failed: tuple[FailureUnit, ...]
     leaves: dict[str, frozenset[int]] = field(default_factory=dict)
-    results: dict[str, _Result] = field(default_factory=dict)
+    results: dict[_Question, _Result] = field(default_factory=dict)
     chains: _Chains | None = None
 
 
@@ -78,18 +81,20 @@ class Bases:
     ) -> None:
         self._outcomes, self._colours, self._survival, self._failovers = outcomes, colours, survival, failovers
         self._kept = 0
+        #: The base that was checked last. Its checks share the topology that it leaves, and its chains of links.
+        self._latest: tuple[_Base, RequiredPublishers] | None = None
 
     def faults(self, scenario: Scenario) -> list[Draft]:
         """Return the result of `Failovers.faults`."""
         base = self._base_of(scenario)
-        if base is not None and not self._ask(base, scenario, self._failovers.may_add_faults):
+        if base is not None and not self._ask(base, scenario, "faults"):
             return []
         return self._failovers.faults(scenario)
 
     def in_colour(self, scenario: Scenario) -> list[Draft]:
         """Return the result of `Survival.in_colour`."""
         base = self._base_of(scenario)
-        if base is None or self._ask(base, scenario, self._survival.may_violate):
+        if base is None or self._ask(base, scenario, "violations"):
             return self._survival.in_colour(scenario)
         self._outcomes.applied["shared bases"] += 1
         return self._survival.in_harmless_colour(scenario, *self._exempt(base, scenario))
@@ -116,30 +121,40 @@ class Bases:
                 bases.setdefault(base.units, _Base(base.failed)).leaves[colour.colour.name] = leaves
         return {name: base for base in bases.values() if len(base.leaves) >= SHARE_FROM for name in base.leaves}
 
-    def _ask(self, base: _Base, scenario: Scenario, check: Callable[[Scenario], bool]) -> bool:
-        """Return the result of a check on the base of a colour.
+    def _ask(self, base: _Base, scenario: Scenario, question: _Question) -> bool:
+        """Return whether the base of a colour may have new faults, or new violations.
 
-        Its queries count for the first colour of the base, so that the totals do not depend on who checks a colour.
+        The queries count for the first colour of the base, so that the totals do not depend on who checks a colour.
         """
         assert scenario.colour is not None
-        result = base.results.get(check.__name__)
+        result = base.results.get(question)
         if result is None:
             timeouts = self._outcomes.limits.timeouts
             with counting_apart(self._outcomes) as queries:
-                result = _Result(check(replace(scenario, failed=base.failed)), queries)
+                required = self._required(base, scenario)
+                if question == "faults":
+                    result = _Result(self._failovers.may_add_faults(required.scenario), queries)
+                else:
+                    result = _Result(self._survival.may_violate(required), queries)
             # A worker forgets which requirements were overdue, so it must not keep a result that omits them.
             if self._outcomes.limits.timeouts == timeouts:
-                base.results[check.__name__] = result
+                base.results[question] = result
         if scenario.colour.name == next(iter(base.leaves)):
             self._outcomes.queries.add(result.queries)
         return result.value
+
+    def _required(self, base: _Base, scenario: Scenario) -> RequiredPublishers:
+        """Return the routes that the base of a colour requires."""
+        if self._latest is None or self._latest[0] is not base:
+            self._latest = base, RequiredPublishers(replace(scenario, failed=base.failed), self._survival.requirements)
+        return self._latest[1]
 
     def _exempt(self, base: _Base, scenario: Scenario) -> tuple[ScenarioExemptions, Exempt]:
         """Return the exemptions of a colour. Only the routes of its leaves and those that its base breaks are read."""
         assert scenario.colour is not None
         leaves, all_routes = base.leaves[scenario.colour.name], self._survival.all_routes
         if base.chains is None and self._kept < _MAX_KEPT:
-            base.chains = self._chains(base)
+            base.chains = self._chains(base, self._required(base, scenario))
             self._kept += 1
         if base.chains is None or not base.chains.passable.isdisjoint(leaves):
             exemptions = ScenarioExemptions(scenario)
@@ -149,9 +164,8 @@ class Bases:
         selected = ((all_routes[number], all_routes[number].subscribers[end]) for number, end in sorted(positions))
         return exemptions, exemptions.count_among(selected)
 
-    def _chains(self, base: _Base) -> _Chains:
-        scenario = Scenario(self._outcomes.relay, base.failed)
-        exemptions, broken = ScenarioExemptions(scenario), []
+    def _chains(self, base: _Base, required: RequiredPublishers) -> _Chains:
+        scenario, exemptions, broken = required.scenario, required.exemptions, []
         for number, routes in enumerate(self._survival.all_routes):
             for end, subscriber in enumerate(routes.subscribers):
                 if exemptions.may_exempt(routes, subscriber):

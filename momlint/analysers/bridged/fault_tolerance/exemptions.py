@@ -97,7 +97,8 @@ class ScenarioExemptions:
 
     def may_exempt(self, routes: RequiredRoutes, subscriber: Subscriber) -> bool:
         """Return whether a subscriber's broker has failed, or lacks a chain of links from one of its publishers."""
-        return bool(routes.publishers & ~self.sources[subscriber.broker]) or subscriber.broker in self._scenario.down
+        linked = routes.publishers & self.sources[subscriber.broker]
+        return linked != routes.publishers or subscriber.broker in self._scenario.down
 
     def count_among(self, selected: Iterable[tuple[RequiredRoutes, Subscriber]]) -> Exempt:
         """Like `count`, for the routes to some of their subscribers."""

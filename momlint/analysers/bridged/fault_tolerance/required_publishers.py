@@ -26,7 +26,7 @@ class RequiredPublishers:
     """
 
     def __init__(self, scenario: Scenario, requirements: Sequence[Requirement]) -> None:
-        self._scenario, self._requirements = scenario, requirements
+        self.scenario, self._requirements = scenario, requirements
         self._unprotected = scenario.normal.topology.unprotected
         self._moved_by_key: dict[str, dict[int, int]] = {}
         self._protected_by_key: dict[str, tuple[int, int]] = {}
@@ -40,7 +40,7 @@ class RequiredPublishers:
     def __call__(self, key: str | None, broker: int) -> int:
         """Return the set of brokers whose publishers of a requirement must reach a broker."""
         linked = self.exemptions.sources[broker]
-        if self._scenario.colour is not None:
+        if self.scenario.colour is not None:
             return linked | self._moved(key).get(broker, 0)
         publishers, subscribers = self._protected_ends(key)
         is_cut_off = not (subscribers >> broker & 1 or linked & self._core)
@@ -48,21 +48,21 @@ class RequiredPublishers:
 
     def beyond_uplinks(self, key: str | None, broker: int) -> int:
         """Return the publishers whose lost messages get MOM510: no links are left, and an end is unprotected."""
-        if self._scenario.colour is not None:
+        if self.scenario.colour is not None:
             return 0
         publishers, subscribers = self._protected_ends(key)
         return ~(self.exemptions.sources[broker] | (publishers if subscribers >> broker & 1 else 0))
 
     def under(self, way: Way) -> RequiredPublishers:
         """Return the rule under other picks of addresses. A colour exempts only what it disconnects under the first."""
-        if self._scenario.colour is not None:
+        if self.scenario.colour is not None:
             return self
-        return RequiredPublishers(replace(self._scenario, way=way), self._requirements)
+        return RequiredPublishers(replace(self.scenario, way=way), self._requirements)
 
     @cached_property
     def exemptions(self) -> ScenarioExemptions:
         """Return the exemptions of the scenario."""
-        return ScenarioExemptions(self._scenario)
+        return ScenarioExemptions(self.scenario)
 
     @cached_property
     def _by_key(self) -> dict[str, Requirement]:
@@ -74,7 +74,7 @@ class RequiredPublishers:
 
     @cached_property
     def _core(self) -> int:
-        return bit_set(core_of(self._scenario.normal.topology) - self._scenario.down)
+        return bit_set(core_of(self.scenario.normal.topology) - self.scenario.down)
 
     @cached_property
     def _reaching_core(self) -> int:
@@ -85,7 +85,7 @@ class RequiredPublishers:
 
     def _moved(self, key: str | None) -> dict[int, int]:
         """Return the publishers that must reach each broker after a takeover, although no links lead there."""
-        moves = self._scenario.moved
+        moves = self.scenario.moved
         if key is None or not moves:
             return {}
         if key not in self._moved_by_key:
@@ -102,7 +102,7 @@ class RequiredPublishers:
 
     def _protected_ends(self, key: str | None) -> tuple[int, int]:
         """Return the brokers that count as protected for the publishers and for the subscribers of a requirement."""
-        moves = self._scenario.moved
+        moves = self.scenario.moved
         if key is None or not (moves.has_takeover or self._by_key[key].topic.clients):
             return self._protected, self._protected
         if key not in self._protected_by_key:

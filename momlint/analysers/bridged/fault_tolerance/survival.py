@@ -159,9 +159,9 @@ class Survival:
         drafts = requirement_drafts(self._violations(scenario, self.requirements, connected))
         return self._colour_findings(scenario, drafts, connected.exemptions, exempt)
 
-    def may_violate(self, scenario: Scenario) -> bool:
+    def may_violate(self, connected: RequiredPublishers) -> bool:
         """Return False if each requirement is known to gain no violation in a colour. This records nothing."""
-        connected, requirements = RequiredPublishers(scenario, self.requirements), self.requirements
+        scenario, requirements = connected.scenario, self.requirements
         earlier, self.undecided = self.undecided, []
         try:
             first = self._check(scenario, requirements, connected)

@@ -73,7 +73,7 @@ class PrefixIndex:
         for token in prefix:
             numbers += node._here
             if token not in node._next:
-                return sorted(set(numbers))
+                return sorted(set(numbers)) if len(numbers) > 1 else numbers
             node = node._next[token]
         below = [node]
         for descendant in below:

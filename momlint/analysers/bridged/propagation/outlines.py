@@ -212,7 +212,7 @@ class Outlines:
             index = PrefixIndex(prefix_of(entry.pattern) for _, entry in filters)
             self._filters_at[broker, with_leaves] = filters, index
         filters, index = self._filters_at[broker, with_leaves]
-        return [filters[position] for position in index.along(prefix)]
+        return [*map(filters.__getitem__, index.along(prefix))]
 
     def _filters_towards(self, receivers: Iterable[int], broker: int, prefix: Tokens) -> _Filters:
         """Like `_filters_along`, without the filters that lead to other leaves than the `receivers`."""
