@@ -159,6 +159,7 @@ class RoutedAnalysis:
             ask.leave_too_many(subject, _needing_each_failure(topology))
         self.context = CheckContext(topology, overlay, ask, entries, needs)
         self.context.has_failover_cuts = has_failover_cuts
+        self.context.selects = request.selects
         if (report := self.context.block_report) is not None:
             ask.undecided += [(phrase("whether-routes-deliver"), reason) for reason in report.lost]
         if request.protocol and request.selects(SETTLES):

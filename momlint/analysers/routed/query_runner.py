@@ -6,7 +6,7 @@ The checks reach `QueryRunner` as ``context.ask``. By default, the graph engine 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
@@ -222,13 +222,20 @@ class QueryRunner:
         return answers
 
     def specification(
-        self, overlay: Overlay, names: SpecVocabulary, spec: Spec, subject: str, moves: Moves | None, walks: WalkSearch
+        self,
+        overlay: Overlay,
+        names: SpecVocabulary,
+        spec: Spec,
+        subject: str,
+        moves: Moves | None,
+        walks: WalkSearch,
+        dests: Container[int] | None = None,
     ) -> SpecResult:
-        """Check a temporal specification. Pass `moves` to reuse the transition function across specifications."""
+        """Check a temporal specification. `decide_spec` describes `moves`, `walks` and `dests`."""
         from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecUndecided
 
         result = self.decide(
-            Specification(overlay, names, spec, moves, walks, self.timeout or QUESTION_SECONDS, subject)
+            Specification(overlay, names, spec, moves, walks, self.timeout or QUESTION_SECONDS, subject, dests=dests)
         )
         if not isinstance(result, SpecError | SpecUndecided):
             self.specifications += 1

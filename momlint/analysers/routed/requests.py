@@ -9,7 +9,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypeVar
 
@@ -311,6 +311,7 @@ class Specification(EngineRequest["SpecResult"]):
     timeout: float | None
     subject: str
     falls_to_smt: bool = False
+    dests: Container[int] | None = None
 
     @property
     def properties(self) -> tuple[Property, ...]:
@@ -329,7 +330,7 @@ class Specification(EngineRequest["SpecResult"]):
         if guess is not None:
             return self._solved_by(engine)
         result = decide_spec(
-            self.overlay, self.names, self.spec.text, self.spec.logic, self.timeout, self.moves, self.walks
+            self.overlay, self.names, self.spec.text, self.spec.logic, self.timeout, self.moves, self.walks, self.dests
         )
         return QueryUndecided(result.reason) if isinstance(result, SpecUndecided) else result
 

@@ -1,7 +1,7 @@
 """Split the analysis of one routed topology into parts and merge their results.
 
 Queries split by destination, and also by colour if one destination exceeds a shard. Failure surveys split by element
-and latencies by broker pair. The merged result is the union of the parts, from which the caller derives root causes.
+and latencies by destination. The merged result is the union of the parts, from which the caller derives root causes.
 
 A *colour* is a failure scenario.
 """
@@ -9,7 +9,7 @@ A *colour* is a failure scenario.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import pairwise
 from typing import Any, ClassVar, TypeAlias, TypeVar
@@ -269,7 +269,7 @@ class SweepParts(Work[SweepResult]):
 
 @dataclass(slots=True)
 class TimeParts(Work[Times]):
-    """Computes latencies in blocks. Unit i covers the pairs from ``bounds[i]`` up to ``bounds[i + 1]``."""
+    """Computes latencies in blocks. ``pairs[i]`` holds the ascending positions of unit i's pairs."""
 
     overlay: Overlay
     processing: Sequence[float]
@@ -277,18 +277,18 @@ class TimeParts(Work[Times]):
     dests: Ids
     takeover: Takeovers
     unknown: NDArray[np.integer]
-    bounds: list[int] = field(default_factory=list)
+    pairs: list[NDArray[np.int64]]
     slowest_only: bool = False
-    sharded_by: ClassVar[str] = "broker pair"
+    sharded_by: ClassVar[str] = "budgeted destination"
 
     @property
     def units(self) -> int:
-        """Return the number of work units, one for each block of broker pairs."""
-        return len(self.bounds) - 1
+        """Return the number of work units, one for each block of destinations."""
+        return len(self.pairs)
 
     def run(self, unit: int) -> Times:
         """Compute the latencies of one block of pairs."""
-        part = slice(self.bounds[unit], self.bounds[unit + 1])
+        part = self.pairs[unit]
         result = timings(
             overlay=self.overlay,
             processing=self.processing,
@@ -311,7 +311,7 @@ class TimeParts(Work[Times]):
 
     def undecided(self, unit: int, fault: UnitFault) -> Times:
         """Return the fault's reason, and mark the pairs as undelivered so that latency checks skip them."""
-        count = self.bounds[unit + 1] - self.bounds[unit]
+        count = len(self.pairs[unit])
         none, none32 = np.zeros(0, np.int64), np.zeros(0, np.int32)
         hops = np.full(count, NEVER, np.int32)
         reason = f"part {unit + 1} of {self.units}: {fault.reason}"
@@ -332,18 +332,27 @@ def whole_timings(work: TimeParts, parts: Sequence[Times]) -> Timings:
     """Merge the parts into the latencies of all pairs."""
     from momlint.analysers.routed.overlay.latency import Delays
 
-    overlay = work.overlay
+    by_position = np.argsort(np.concatenate(work.pairs))
+    pair = np.concatenate([positions[part.pair] for positions, part in zip(work.pairs, parts, strict=True)])
+    by_pair = np.argsort(pair, kind="stable")
+
+    def of_pairs(name: str) -> NDArray[Any]:
+        return np.concatenate([getattr(part, name) for part in parts])[by_position]
+
+    def of_exceptions(name: str) -> NDArray[Any]:
+        return np.concatenate([getattr(part, name) for part in parts])[by_pair]
+
     return Timings(
-        overlay.colours,
-        delays=Delays.of(overlay, work.processing),
+        work.overlay.colours,
+        delays=Delays.of(work.overlay, work.processing),
         source=work.sources.astype(np.int32),
         dest=work.dests.astype(np.int32),
-        hops=np.concatenate([part.hops for part in parts]),
-        latency=np.concatenate([part.latency for part in parts]),
-        pair=np.concatenate([part.pair + first for part, first in zip(parts, work.bounds, strict=False)]),
-        colour=np.concatenate([part.colour for part in parts]),
-        colour_source=np.concatenate([part.colour_source for part in parts]),
-        colour_dest=np.concatenate([part.colour_dest for part in parts]),
-        colour_hops=np.concatenate([part.colour_hops for part in parts]),
-        colour_latency=np.concatenate([part.colour_latency for part in parts]),
+        hops=of_pairs("hops"),
+        latency=of_pairs("latency"),
+        pair=pair[by_pair],
+        colour=of_exceptions("colour"),
+        colour_source=of_exceptions("colour_source"),
+        colour_dest=of_exceptions("colour_dest"),
+        colour_hops=of_exceptions("colour_hops"),
+        colour_latency=of_exceptions("colour_latency"),
     )

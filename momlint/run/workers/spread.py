@@ -31,7 +31,7 @@ from momlint.run.workers.parts import (
     whole_timings,
     whole_verdict,
 )
-from momlint.run.workers.shards import FROM, TARGET
+from momlint.run.workers.shards import FROM, ROUNDS, TARGET
 from momlint.run.workers.work import Runner, Work
 
 if TYPE_CHECKING:
@@ -48,6 +48,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
+    from momlint.analysers.routed.diagnosis.destinations import DestinationQuery, DestinationReport
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
@@ -70,6 +71,8 @@ GRAPH_SURVEY = 1e-9
 PAIR_AND_COLOUR = 0.08e-6
 #: CPU seconds of a connectivity witness per arc and colour, and of a delivery witness per second of the graph engine.
 WITNESS_ARC, WITNESS_TO_GRAPH = 0.1e-6, 2
+#: CPU seconds to heal one entry after one failure on its path (bench/bench_large.py).
+HEALED_ENTRY = 0.2e-6
 #: CPU seconds of a table sweep per routing entry.
 SWEEP_ENTRY = 0.6e-6
 #: The most blocks of budgets for each worker. Each block has a fixed cost that grows with the colours.
@@ -245,12 +248,15 @@ class Parts:
         *,
         slowest_only: bool = False,
     ) -> InParts[Timings] | None:
-        """Compute latencies in blocks of broker pairs."""
+        """Compute latencies in blocks of destinations. Each block heals its own, if the overlay lacks them."""
+        distinct_dests = np.unique(dests)
         seconds = len(sources) * overlay.colours * PAIR_AND_COLOUR
+        if overlay.routed is not None:
+            seconds += _healing_seconds(overlay, int(np.count_nonzero(~overlay.routed[distinct_dests])))
         if seconds < self._least or len(sources) < 2:
             return None
-        count = min(len(sources), self._part_count(seconds))
-        bounds = np.linspace(0, len(sources), count + 1).astype(int).tolist()
+        count = max(self._part_count(seconds), ROUNDS * self._runner.workers)
+        pairs = blocks_of_pairs(dests.astype(np.int32), distinct_dests.size / count)
         work = TimeParts(
             overlay,
             list(processing),
@@ -258,10 +264,10 @@ class Parts:
             dests.astype(np.int32),
             dict(takeover),
             unknown,
-            bounds,
+            pairs,
             slowest_only,
         )
-        parts = list(self._runner.run(work, [seconds / count] * count))
+        parts = self._run(work, seconds)
         reasons = tuple(part.undecided for part in parts if part.undecided is not None)
         return InParts(whole_timings(work, parts), reasons)
 
@@ -285,6 +291,20 @@ class Parts:
             return None
         blocks = blocks_in_memory(len(topology.brokers), table, request.engine, self._runner.workers)
         return CheckRoutes(blocks, topology, table, request).report(self._runner, seconds)
+
+    def destinations(self, query: DestinationQuery) -> DestinationReport | None:
+        """Heal blocks of destinations, and check the transient loops and specifications of each."""
+        from momlint.analysers.routed.diagnosis.destinations import DestinationReport
+        from momlint.run.workers.destinations import CheckDestinations
+
+        # Scanning for loops, or checking a formula, costs about half as much as healing.
+        seconds = _healing_seconds(query.overlay, len(query.dests)) * (2 + query.scans_loops + len(query.formulas)) / 2
+        if seconds < self._least or len(query.dests) < 2:
+            return None
+        count = min(len(query.dests), max(self._part_count(seconds), ROUNDS * self._runner.workers))
+        blocks = [block.tolist() for block in np.array_split(np.asarray(query.dests), count)]
+        reports = [report for report in self._run(CheckDestinations(query, blocks), seconds) if report is not None]
+        return DestinationReport.joined(reports) if len(reports) == count else None
 
     def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
         """Search the graph engine's combined failures in parallel, split by their first element."""
@@ -390,6 +410,14 @@ def _model_inputs(model: BudgetModel, overlay: Overlay) -> tuple[Overlay, Topolo
     if model.has_recovery:
         return overlay, replace(model.topology, recovery_rows=())
     return overlay.without_routes(), model.topology
+
+
+def _healing_seconds(overlay: Overlay, dests: int) -> float:
+    """Estimate the CPU seconds to compute the next hops towards some destinations in every colour."""
+    failures = int(overlay.failed_link.sum() + overlay.failed_broker.sum())
+    # A path has about as many hops as one in a grid. Each failure hits a share of them.
+    failures_on_path = overlay.n**0.5 * failures / max(overlay.links, 1)
+    return float(dests * overlay.n * (1 + failures_on_path) * HEALED_ENTRY)
 
 
 def _seconds(engine: str, overlay: Overlay, question: RoutingQuery) -> float:

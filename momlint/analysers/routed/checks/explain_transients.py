@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.analysers.routed.checks.find_mixed_scenario_loop import has_normal, replayed
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.orders import Order, update_order
+from momlint.analysers.routed.overlay.sweeps import replayed
 from momlint.analysers.routed.overlay.transients import MixedLoops, mixed_loops
 from momlint.base.phrasing import arrow, counted
 
@@ -24,7 +24,7 @@ def explain(context: CheckContext) -> Iterator[str]:
     if not context.topology.colours_declared:
         yield "no failure scenarios are declared, so brokers never switch tables"
         return
-    if not has_normal(context):
+    if not context.has_normal_routes:
         yield "unknown: part of the topology could not be read, or no failure scenario covers normal operation"
         return
     back = mixed_loops(context.complete_overlay)
@@ -45,7 +45,7 @@ def explain(context: CheckContext) -> Iterator[str]:
             count = int((back.colour == colour).sum())
             yield f"scenario {_scenario_title(context, colour)}: loops are possible for {counted(count, 'destination')}"
         remark = "" if column in loops_during_failure else " (only when returning to normal)"
-        yield f"  towards {context.name(dest)}: {arrow(context.names(replayed(context, back, index)))}{remark}"
+        yield f"  towards {context.name(dest)}: {arrow(context.names(replayed(back, index, context.name)))}{remark}"
     assert current_colour is not None
     yield from _order_lines(context, back, failed, current_colour)
 

@@ -7,16 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-import numpy as np
-from numpy.typing import NDArray
-
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData
 from momlint.analysers.routed.overlay.excerpt import SHOWN_LOOPS, LoopSummary
-from momlint.analysers.routed.overlay.subnetworks import Subnetwork, may_relay, subnetworks
-from momlint.analysers.routed.overlay.sweeps import loops_of, sweep
-from momlint.analysers.routed.overlay.transients import MixedLoops, closes
-from momlint.base.errors import ReplayError
+from momlint.analysers.routed.overlay.subnetworks import Subnetwork, few_relays, subnetworks
+from momlint.analysers.routed.overlay.sweeps import loops_of, summary_of, sweep
 from momlint.base.phrasing import arrow, counted, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
 
@@ -24,7 +19,7 @@ from momlint.findings import Draft, RelatedDraft, Witness
 def find(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding at ``colours``, with a cycle for the first affected colour and destination."""
     place = context.topology.section_places.get("failures.colours")
-    if place is None or not has_normal(context):
+    if place is None or not context.has_normal_routes:
         return
     loops = transient_loops(context) if context.block_report is None else context.block_report.loops
     colours, total = loops.colour.tolist(), int(loops.count.sum())
@@ -72,42 +67,16 @@ def transient_loops(context: CheckContext) -> LoopSummary:
     if overlay.routed is not None:
         if not overlay.heals and not overlay.delta_key.size:
             return LoopSummary.joined([])  # No broker changes a next hop.
-        # Only brokers that relay can be on a loop. Each subnetwork repeats them, which pays only if they are few.
-        relays = may_relay(overlay)
-        if 2 * np.count_nonzero(relays) < overlay.n:
+        if (relays := few_relays(overlay)) is not None:
             return LoopSummary.joined([_loops_in(context, part) for part in subnetworks(overlay, relays)])
+        if context.by_destination is not None:
+            return context.by_destination.loops
         overlay = context.complete_overlay
-    return _summary(context, loops_of(overlay, context.swept("loops", overlay, phrase("whether-mixed-colours-loop"))))
+    scanned = context.swept("loops", overlay, phrase("whether-mixed-colours-loop"))
+    return summary_of(loops_of(overlay, scanned), context.name)
 
 
 def _loops_in(context: CheckContext, part: Subnetwork) -> LoopSummary:
     block = DestinationBlock(part.dests.start, part.dests.stop)
     loops = loops_of(part.overlay, [sweep("loops", part.overlay, block, LinkData(part.overlay))])
-    return _summary(context, loops, part.brokers)
-
-
-def _summary(context: CheckContext, loops: MixedLoops, brokers: NDArray[np.int64] | None = None) -> LoopSummary:
-    """Summarise the loops by colour. `brokers` holds the original ids, if the loops are those of a subnetwork."""
-    colours, first, counts = np.unique(loops.colour, return_index=True, return_counts=True)
-    cycles = tuple(replayed(context, loops, index, brokers) for index in first[:SHOWN_LOOPS].tolist())
-    dests = loops.dest[first].astype(np.int64) if brokers is None else brokers[loops.dest[first]]
-    return LoopSummary(colours.astype(np.int64), dests, counts, cycles)
-
-
-def has_normal(context: CheckContext) -> bool:
-    """Return whether the routes for normal operation are fully known."""
-    sections = ("brokers", "links", "routing.tables", "failures.colours", "failures.recovery")
-    return context.is_whole(*sections) and (not context.rows_are_recovery or bool(context.without_failure.any()))
-
-
-def replayed(
-    context: CheckContext, loops: MixedLoops, index: int, brokers: NDArray[np.int64] | None = None
-) -> tuple[int, ...]:
-    """Return the brokers on cycle `index`. Raise `ReplayError` if a hop matches neither routing table."""
-    cycle = loops.cycle(index)
-    is_closed = closes(loops.overlay, loops, index, cycle)
-    if brokers is not None:
-        cycle = tuple(brokers[list(cycle)].tolist())
-    if not is_closed:
-        raise ReplayError(phrase("transient-loop-not-replayed", walk=arrow(context.names(cycle))))
-    return cycle
+    return summary_of(loops, context.name, part.brokers)

@@ -10,7 +10,7 @@ from momlint.analysers.routed.overlay.entries_used import only_entries
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.walk_ends import served_ends
-from momlint.analysers.temporal.reading import can_check, read_spec, title
+from momlint.analysers.temporal.reading import can_check, title
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
@@ -37,12 +37,12 @@ def find(context: CheckContext) -> Iterator[Draft]:
     from momlint.analysers.temporal.vocabulary import names_of
 
     names = names_of(topology)
-    overlay = _with_routes_read(context, names, topology.specs)
+    overlay, dests = _with_routes_read(context, names)
     steps = moves(_between_hubs(overlay) if has_client_edges(topology) and overlay.routed is None else overlay)
     walks = WalkSearch(topology, overlay, context.declared_colours)
     for spec in topology.specs:
         subject = phrase("whether-holds", title=title(spec))
-        result = context.ask.specification(overlay, names, spec, subject, steps, walks)
+        result = context.ask.specification(overlay, names, spec, subject, steps, walks, dests)
         if isinstance(result, SpecFalse):
             trace = result.trace
             yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
@@ -54,19 +54,20 @@ def _between_hubs(overlay: Overlay) -> Overlay:
     return only_entries(overlay, overlay.transit[:, None] & overlay.transit)
 
 
-def _with_routes_read(context: CheckContext, names: SpecVocabulary, specs: Sequence[Spec]) -> Overlay:
-    """Add the next hops towards the destinations that some specifications read."""
+def _with_routes_read(context: CheckContext, names: SpecVocabulary) -> tuple[Overlay, set[int] | None]:
+    """Add the next hops that the specifications need. Also return the destinations to check, or None for all."""
     overlay = context.declared_overlay
     if overlay.routed is None:
-        return overlay
-    from momlint.analysers.routed.specs.ctl import destinations_read
+        return overlay, None
+    from momlint.analysers.routed.diagnosis.destinations import destinations_of, path_formulas
+    from momlint.analysers.routed.smt.specifications import is_small
 
-    dests: set[int] = set()
-    for spec in specs:
-        match read_spec(names, spec.text, spec.logic):
-            case (formula, "overlay"):
-                dests |= destinations_read(names, formula)
-    return context.complete_overlay if len(dests) == overlay.n else with_routes(overlay, sorted(dests))
+    # The solver confirms the specifications of a small network, and needs all next hops for that.
+    if not is_small(overlay) and (report := context.by_destination) is not None:
+        failing = {state.dest for state in report.failing if state is not None}
+        return with_routes(overlay, sorted(failing)), failing
+    dests = destinations_of(names, path_formulas(names, context.topology.specs))
+    return context.complete_overlay if len(dests) == overlay.n else with_routes(overlay, dests), None
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:

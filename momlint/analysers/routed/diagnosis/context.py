@@ -6,20 +6,21 @@ table analysis.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Set
+from collections.abc import Callable, Mapping, Set
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, UndecidedScope
 from momlint.base.phrasing import listed, phrase
-from momlint.model.topology.uplinks import needs_each_uplink
+from momlint.model.topology.uplinks import has_client_edges, needs_each_uplink
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import BudgetModel, Measure
     from momlint.analysers.routed.budgets.paths import LongestPaths
     from momlint.analysers.routed.diagnosis.budget_scope import BudgetScope
     from momlint.analysers.routed.diagnosis.causes import Causes
+    from momlint.analysers.routed.diagnosis.destinations import DestinationReport
     from momlint.analysers.routed.diagnosis.exemptions import RoutedExemptions
     from momlint.analysers.routed.diagnosis.failure_impact import FailureImpact
     from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
@@ -52,6 +53,32 @@ class CheckContext(EngineResults):
         self.slowest_uplink_ms = 0.0
         #: Whether the graph engine has selected the links that fail together with a failover.
         self.has_failover_cuts = False
+        #: Returns whether a rule is checked.
+        self.selects: Callable[[str], bool] = lambda _: True
+
+    @property
+    def has_normal_routes(self) -> bool:
+        """Return whether the routes for normal operation are fully known."""
+        sections = ("brokers", "links", "routing.tables", "failures.colours", "failures.recovery")
+        return self.is_whole(*sections) and (not self.rows_are_recovery or bool(self.without_failure.any()))
+
+    @cached_property
+    def by_destination(self) -> DestinationReport | None:
+        """Return what the workers have found on the computed paths, or None if this process must check them."""
+        topology, overlay, spread = self.topology, self.declared_overlay, self.ask.spread
+        if spread is None or overlay.routed is None or topology.incomplete or has_client_edges(topology):
+            return None
+        from momlint.analysers.routed.diagnosis.destinations import DestinationQuery, destinations_of, path_formulas
+        from momlint.analysers.routed.overlay.subnetworks import few_relays
+        from momlint.analysers.temporal.vocabulary import names_of
+
+        names = names_of(topology)
+        formulas = path_formulas(names, topology.specs) if self.selects("MOM701") else []
+        has_colours = self.selects("MOM407") and "failures.colours" in topology.section_places
+        scans_loops = has_colours and few_relays(overlay) is None
+        dests = range(overlay.n) if scans_loops else destinations_of(names, formulas)
+        seconds = self.ask.timeout or QUESTION_SECONDS
+        return spread.destinations(DestinationQuery(overlay, dests, scans_loops, names, formulas, seconds))
 
     @cached_property
     def needs_each_uplink(self) -> bool:
@@ -100,7 +127,9 @@ class CheckContext(EngineResults):
         from momlint.analysers.routed.recovery.implied import implied_failures
 
         failures = implied_failures(self.topology).failures
-        overlay, _ = build(self.topology, self.needs, failures, routed=self.model.by_destination)
+        # The workers that measure the latencies heal their own destinations. Hops and failover need all at once.
+        is_divided = self.ask.spread is not None and not (self.topology.takeover or self.budget_topics("hops"))
+        overlay, _ = build(self.topology, self.needs, failures, routed=() if is_divided else self.model.by_destination)
         return CheckContext(self.topology, overlay, self.ask, needs=self.needs)
 
     def leave_budgets_undecided(self, reasons: Mapping[int, str]) -> None:

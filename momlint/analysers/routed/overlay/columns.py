@@ -48,12 +48,18 @@ def towards(overlay: Overlay, block: DestinationBlock) -> Overlay:
     return overlay.with_deltas(np.repeat(begin, times) + ramp(times))
 
 
-def blocks(overlay: Overlay, size: int | None = None) -> Iterator[DestinationBlock]:
-    """Split the destinations into blocks of about `size` entries. The default size suits the CPU cache."""
+def blocks(
+    overlay: Overlay, size: int | None = None, within: DestinationBlock | None = None
+) -> Iterator[DestinationBlock]:
+    """Split the destinations into blocks of about `size` entries. The default size suits the CPU cache.
+
+    Pass `within` if only those destinations have entries.
+    """
+    begin, end = within or (0, overlay.n)
     number = max(1, -(-(overlay.base_entries + overlay.delta_key.size) // (size or _BLOCK)))
-    step = max(1, -(-overlay.n // number))
-    for first in range(0, overlay.n, step):
-        yield DestinationBlock(first, min(first + step, overlay.n))
+    step = max(1, -(-(end - begin) // number))
+    for first in range(begin, end, step):
+        yield DestinationBlock(first, min(first + step, end))
 
 
 class DeadHops(NamedTuple):

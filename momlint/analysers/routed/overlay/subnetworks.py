@@ -113,3 +113,9 @@ def _restricted(overlay: Overlay, brokers: NDArray[np.int64], dests: NDArray[np.
         pair_source=overlay.pair_source[:0],
         pair_dest=overlay.pair_dest[:0],
     )
+
+
+def few_relays(overlay: Overlay) -> NDArray[np.bool_] | None:
+    """Return `may_relay` if subnetworks pay. Each of them repeats the relays, so these must be few."""
+    relays = may_relay(overlay)
+    return relays if 2 * np.count_nonzero(relays) < overlay.n else None

@@ -12,13 +12,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData, towards
+from momlint.analysers.routed.overlay.excerpt import SHOWN_LOOPS, LoopSummary
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
 from momlint.analysers.routed.overlay.potentials import Potentials, dead_base_entries
 from momlint.analysers.routed.overlay.ragged import Finder, distinct
-from momlint.analysers.routed.overlay.transients import LoopEntries, MixedLoops, joined, loop_entries_in
+from momlint.analysers.routed.overlay.transients import LoopEntries, MixedLoops, closes, joined, loop_entries_in
+from momlint.base.errors import ReplayError
+from momlint.base.phrasing import arrow, phrase
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
 #: ``longer`` finds delivering entries for destinations that have a detour. ``dead`` finds entries over failed hops.
 #: ``loops`` finds transient loops (`momlint.analysers.routed.overlay.transients`, phase ``back``).
@@ -63,6 +66,30 @@ def sweep(kind: SweepKind, overlay: Overlay, block: DestinationBlock, network: L
 def loops_of(overlay: Overlay, parts: Sequence[SweepResult]) -> MixedLoops:
     """Merge the per-block results of a transient loop scan."""
     return joined(overlay, [_left_of(overlay, part) for part in parts])
+
+
+def summary_of(loops: MixedLoops, name: Callable[[int], str], brokers: NDArray[np.int64] | None = None) -> LoopSummary:
+    """Summarise the loops by colour. `name` names a broker in an error.
+
+    `brokers` holds the original ids, if the loops are those of a subnetwork.
+    """
+    colours, first, counts = np.unique(loops.colour, return_index=True, return_counts=True)
+    cycles = tuple(replayed(loops, index, name, brokers) for index in first[:SHOWN_LOOPS].tolist())
+    dests = loops.dest[first].astype(np.int64) if brokers is None else brokers[loops.dest[first]]
+    return LoopSummary(colours.astype(np.int64), dests, counts, cycles)
+
+
+def replayed(
+    loops: MixedLoops, index: int, name: Callable[[int], str], brokers: NDArray[np.int64] | None = None
+) -> tuple[int, ...]:
+    """Return the brokers on cycle `index`. Raise `ReplayError` if a hop matches neither routing table."""
+    cycle = loops.cycle(index)
+    is_closed = closes(loops.overlay, loops, index, cycle)
+    if brokers is not None:
+        cycle = tuple(brokers[list(cycle)].tolist())
+    if not is_closed:
+        raise ReplayError(phrase("transient-loop-not-replayed", walk=arrow([*map(name, cycle)])))
+    return cycle
 
 
 def _left_of(overlay: Overlay, part: SweepResult) -> LoopEntries:

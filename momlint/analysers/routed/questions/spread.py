@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
+    from momlint.analysers.routed.diagnosis.destinations import DestinationQuery, DestinationReport
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
@@ -112,6 +113,10 @@ class Distributor(Protocol):
 
     def table_blocks(self, topology: Topology, table: RecoveryTable, request: Request) -> BlockReport | None:
         """Check recovery tables in blocks on the workers; see `momlint.analysers.routed.stages.check_routes`."""
+        ...
+
+    def destinations(self, query: DestinationQuery) -> DestinationReport | None:
+        """Heal and check blocks of destinations on the workers. A lost block leaves all to the caller."""
         ...
 
     def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:

@@ -14,6 +14,7 @@ Start with `decide_spec` below. `ctl` checks the path model on the overlay, and 
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import TYPE_CHECKING, Literal
 
 from momlint.analysers.temporal.reading import read_spec
@@ -35,11 +36,13 @@ def decide_spec(
     timeout: float | None = None,
     moves: Moves | None = None,
     walks: WalkSearch | None = None,
+    dests: Container[int] | None = None,
 ) -> SpecResult:
     """Decide whether the specification `text` holds in every initial state of its model.
 
     `timeout` is in seconds, or None. Pass `moves` to reuse them across specifications. An invalid specification is
-    returned as a `SpecError`. Without `walks`, the path model has only the overlay's paths, and no failover.
+    returned as a `SpecError`. Without `walks`, the path model has only the overlay's paths, and no failover. Pass
+    `dests` if the overlay's paths to all other destinations are known not to give the first counterexample.
     """
     from momlint.analysers.solving.limits import GaveUp
 
@@ -53,7 +56,8 @@ def decide_spec(
             from momlint.analysers.routed.specs.alternatives import refute_alternatives
             from momlint.analysers.routed.specs.ctl import decide_walks
 
-            result = decide_walks(overlay, names, formula, deadline, moves, None if walks is None else walks.is_client)
+            is_client = None if walks is None else walks.is_client
+            result = decide_walks(overlay, names, formula, deadline, moves, is_client, dests)
             if walks is None or not isinstance(result, SpecTrue):
                 return result
             trace = refute_alternatives(walks, names, formula)

@@ -68,15 +68,16 @@ def decide_walks(
     deadline: float | None = None,
     moves: Moves | None = None,
     is_client: Sequence[bool] | None = None,
+    dests: Container[int] | None = None,
 ) -> SpecResult:
-    """Decide whether a formula holds on the overlay's paths.
+    """Decide whether a formula holds on the overlay's paths to `dests`, or to all brokers.
 
     With `is_client`, this skips the messages whose clients fail over, and those from and to the marked brokers.
 
     Raises `GaveUp` after `deadline`, a `cpu_seconds` value. `moves` may be precomputed.
     """
     search = PathChecker(overlay, names, deadline, moves or moves_of(overlay), is_client)
-    first = search.first_failing(formula)
+    first = search.first_failing(formula, dests)
     if first is None:
         return SpecTrue()
     return SpecFalse(search.trace(formula, first))

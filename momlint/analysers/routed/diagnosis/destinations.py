@@ -1,0 +1,83 @@
+"""Check the computed paths to one block of destinations, so that no process has to heal all of them.
+
+A block heals its destinations once. It then scans them for transient loops, and checks every specification on them.
+`momlint.run.workers` runs `check_destinations` for each block, and merges the reports.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData, blocks
+from momlint.analysers.routed.overlay.excerpt import LoopSummary
+from momlint.analysers.routed.overlay.moves import moves
+from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.overlay.sweeps import loops_of, summary_of, sweep
+from momlint.analysers.routed.specs.ctl import InitialState, PathChecker, destinations_read
+from momlint.analysers.temporal.reading import read_spec
+
+if TYPE_CHECKING:
+    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.temporal.formula import Formula
+    from momlint.analysers.temporal.vocabulary import SpecVocabulary
+    from momlint.model.topology.resolved import Spec
+
+
+class DestinationQuery(NamedTuple):
+    """What each block checks on a partial `overlay`, for the ascending `dests`. A block may take `seconds`."""
+
+    overlay: Overlay
+    dests: Sequence[int]
+    scans_loops: bool
+    names: SpecVocabulary
+    formulas: Sequence[Formula]
+    seconds: float
+
+
+class DestinationReport(NamedTuple):
+    """The transient loops, and the first initial state in which each formula is false, if there is one."""
+
+    loops: LoopSummary
+    failing: Sequence[InitialState | None]
+
+    @classmethod
+    def joined(cls, parts: Sequence[DestinationReport]) -> DestinationReport:
+        """Merge the reports of one or more blocks."""
+        failing = []
+        for states in zip(*(part.failing for part in parts), strict=True):
+            failing.append(min(filter(None, states), default=None))
+        return cls(LoopSummary.joined([part.loops for part in parts]), failing)
+
+
+def path_formulas(names: SpecVocabulary, specs: Sequence[Spec]) -> list[Formula]:
+    """Return the valid specifications that concern a message's path."""
+    formulas = []
+    for spec in specs:
+        match read_spec(names, spec.text, spec.logic):
+            case (formula, "overlay"):
+                formulas.append(formula)
+    return formulas
+
+
+def destinations_of(names: SpecVocabulary, formulas: Sequence[Formula]) -> list[int]:
+    """Return the destinations whose next hops some formulas read, ascending."""
+    dests: set[int] = set()
+    for formula in formulas:
+        dests |= destinations_read(names, formula)
+    return sorted(dests)
+
+
+def check_destinations(query: DestinationQuery, dests: Sequence[int]) -> DestinationReport:
+    """Check a run of the query's destinations. Raise `ReplayError` if a transient loop does not replay."""
+    overlay = with_routes(query.overlay, dests)
+    loops = LoopSummary.joined([])
+    if query.scans_loops:
+        network, results = LinkData(overlay), []
+        for block in blocks(overlay, within=DestinationBlock(dests[0], dests[-1] + 1)):
+            results.append(sweep("loops", overlay, block, network))
+        loops = summary_of(loops_of(overlay, results), query.names.brokers.__getitem__)
+    if not query.formulas:
+        return DestinationReport(loops, [])
+    checker = PathChecker(overlay, query.names, None, moves(overlay), is_client=[False] * overlay.n)
+    return DestinationReport(loops, [checker.first_failing(formula, set(dests)) for formula in query.formulas])

@@ -1,0 +1,37 @@
+"""Define the job that heals and checks the destinations of a routed topology in blocks."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import ClassVar
+
+from momlint.analysers.routed.diagnosis.destinations import DestinationQuery, DestinationReport, check_destinations
+from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
+from momlint.run.workers.work import UnitFault, Work
+
+
+@dataclass(frozen=True, slots=True)
+class CheckDestinations(Work[DestinationReport | None]):
+    """Checks the paths to the destinations of a `query`. Unit i checks those in ``blocks[i]``."""
+
+    query: DestinationQuery
+    blocks: Sequence[Sequence[int]]
+    sharded_by: ClassVar[str] = "destination"
+
+    @property
+    def units(self) -> int:
+        """Return the number of blocks."""
+        return len(self.blocks)
+
+    def run(self, unit: int) -> DestinationReport | None:
+        """Check one block within the time limit of a query."""
+        try:
+            return limited(self.query.seconds, lambda: check_destinations(self.query, self.blocks[unit]))
+        except ReplayError:
+            return None  # The caller gets the same error, and reports it.
+
+    def undecided(self, unit: int, fault: UnitFault) -> DestinationReport | None:
+        """Leave all destinations to the caller."""
+        return None

@@ -1,0 +1,69 @@
+"""Test that blocks of destinations, which heal their own next hops, give the report of one process."""
+
+from random import Random
+
+import pytest
+
+from momlint.analysers.routed import analyser
+from momlint.analysers.routed.budgets import search
+from momlint.analysers.routed.smt import specifications
+from momlint.lint import FleetServices, Options, merge
+from momlint.run.workers.files import check_on_worker
+from momlint.run.workers.spread import Parts
+from tests.reference.routed_answers import set_budgets
+from tests.reference.routed_exports import with_specs
+from tests.reference.routed_generator import sound_topology
+from tests.reference.routed_series import text_of
+from tests.run.workers.gated import Copying
+from tests.run.workers.reports import rendered
+from tests.support.budget import examples
+from tests.support.checking import lint_files
+
+pytestmark = pytest.mark.slow
+
+OPTIONS = Options(engine="graph")
+
+
+@pytest.fixture
+def compare(tmp_path, monkeypatch):
+    """Return a function that compares both reports of a topology, and returns the codes of its findings."""
+    monkeypatch.setattr(analyser, "MANY_BROKERS", 0)
+    monkeypatch.setattr(specifications, "_MAX_BROKERS", 0)
+    file = tmp_path / "topology.yaml"
+
+    def codes_of(topology, runner):
+        file.write_text(text_of(topology))
+        expected = lint_files([str(file)], OPTIONS)
+        result = check_on_worker(str(file), OPTIONS, FleetServices(Parts(runner, least=0.0)))
+        assert rendered(merge([result], OPTIONS)) == rendered(expected), text_of(topology)
+        return {finding.code for finding in expected.findings}
+
+    return codes_of
+
+
+@pytest.mark.parametrize("failing", [None, "CheckDestinations"])
+def test_specifications_and_transient_loops(compare, failing):
+    codes = set()
+    for seed in range(examples(200 if failing else 600)):
+        runner = Copying(2, failing)
+        found = compare(with_specs(seed)[0], runner)
+        if runner.units["CheckDestinations"]:
+            codes |= found
+    assert {"MOM701"} <= codes
+    assert failing or "MOM407" in codes
+
+
+def test_latencies_of_dense_routes(compare, monkeypatch):
+    monkeypatch.setattr(search, "_DENSE_ROUTES", 0)
+    monkeypatch.setattr(search, "_FEW_TWINS", float("inf"))
+    codes = set()
+    for seed in range(examples(300)):
+        rng, runner = Random(seed), Copying(3)
+        topology = sound_topology(rng, topics=True, shared_topics=False, one_uplink=False, recovery=False)
+        set_budgets(topology, rng)
+        for topic in topology["topics"].values():
+            topic.pop("max_hops", None)
+        found = compare(topology, runner)
+        if runner.units["TimeParts"] > 1:
+            codes |= found
+    assert "MOM601" in codes
