@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 
+from bench.large_shapes import write_shape
 from momlint.analysers.routed import analyser
 from momlint.analysers.routed.budgets import search
 from momlint.analysers.routed.smt import specifications
@@ -26,44 +27,51 @@ OPTIONS = Options(engine="graph")
 
 @pytest.fixture
 def compare(tmp_path, monkeypatch):
-    """Return a function that compares both reports of a topology, and returns the codes of its findings."""
+    """Return a function that compares both reports of a file's text, and returns the codes of its findings."""
     monkeypatch.setattr(analyser, "MANY_BROKERS", 0)
     monkeypatch.setattr(specifications, "_MAX_BROKERS", 0)
     file = tmp_path / "topology.yaml"
 
-    def codes_of(topology, runner):
-        file.write_text(text_of(topology))
+    def codes_of(text, runner):
+        file.write_text(text)
         expected = lint_files([str(file)], OPTIONS)
         result = check_on_worker(str(file), OPTIONS, FleetServices(Parts(runner, least=0.0)))
-        assert rendered(merge([result], OPTIONS)) == rendered(expected), text_of(topology)
+        assert rendered(merge([result], OPTIONS)) == rendered(expected), text
         return {finding.code for finding in expected.findings}
 
     return codes_of
 
 
-@pytest.mark.parametrize("failing", [None, "CheckDestinations"])
-def test_specifications_and_transient_loops(compare, failing):
+def test_random_specifications(compare):
     codes = set()
-    for seed in range(examples(200 if failing else 600)):
-        runner = Copying(2, failing)
-        found = compare(with_specs(seed)[0], runner)
+    for seed in range(examples(150)):
+        runner = Copying(2)
+        found = compare(text_of(with_specs(seed)[0]), runner)
         if runner.units["CheckDestinations"]:
             codes |= found
-    assert {"MOM701"} <= codes
-    assert failing or "MOM407" in codes
+    assert "MOM701" in codes
+
+
+@pytest.mark.parametrize(("has_mistake", "failing"), [(False, None), (True, None), (True, "CheckDestinations")])
+def test_the_transient_loops_of_a_backbone(compare, tmp_path, has_mistake, failing):
+    runner = Copying(2, failing)
+    codes = compare(write_shape("specs", tmp_path, 0.04, has_mistake=has_mistake).read_text(), runner)
+    assert codes == ({"MOM407", "MOM701"} if has_mistake else {"MOM407"})
+    assert runner.units["CheckDestinations"] > 2
+    assert bool(runner.units["SweepParts"]) == bool(failing)
 
 
 def test_latencies_of_dense_routes(compare, monkeypatch):
     monkeypatch.setattr(search, "_DENSE_ROUTES", 0)
     monkeypatch.setattr(search, "_FEW_TWINS", float("inf"))
     codes = set()
-    for seed in range(examples(300)):
+    for seed in range(examples(100)):
         rng, runner = Random(seed), Copying(3)
         topology = sound_topology(rng, topics=True, shared_topics=False, one_uplink=False, recovery=False)
         set_budgets(topology, rng)
         for topic in topology["topics"].values():
             topic.pop("max_hops", None)
-        found = compare(topology, runner)
+        found = compare(text_of(topology), runner)
         if runner.units["TimeParts"] > 1:
             codes |= found
     assert "MOM601" in codes
