@@ -72,7 +72,7 @@ PAIR_AND_COLOUR = 0.08e-6
 #: CPU seconds of a connectivity witness per arc and colour, and of a delivery witness per second of the graph engine.
 WITNESS_ARC, WITNESS_TO_GRAPH = 0.1e-6, 2
 #: CPU seconds to heal one entry after one failure on its path (bench/bench_large.py).
-HEALED_ENTRY = 0.2e-6
+HEALED_ENTRY = 0.6e-6
 #: CPU seconds of a table sweep per routing entry.
 SWEEP_ENTRY = 0.6e-6
 #: The most blocks of budgets for each worker. Each block has a fixed cost that grows with the colours.

@@ -18,7 +18,6 @@ from tests.reference.routed_series import text_of
 from tests.run.workers.gated import Copying
 from tests.run.workers.reports import rendered
 from tests.support.budget import examples
-from tests.support.checking import lint_files
 
 pytestmark = pytest.mark.slow
 
@@ -34,10 +33,12 @@ def compare(tmp_path, monkeypatch):
 
     def codes_of(text, runner):
         file.write_text(text)
-        expected = lint_files([str(file)], OPTIONS)
+        expected = check_on_worker(str(file), OPTIONS, FleetServices())
         result = check_on_worker(str(file), OPTIONS, FleetServices(Parts(runner, least=0.0)))
-        assert rendered(merge([result], OPTIONS)) == rendered(expected), text
-        return {finding.code for finding in expected.findings}
+        codes = {finding.code for finding in expected.findings}
+        assert result.findings == expected.findings, text  # These include the hidden ones.
+        assert rendered(merge([result], OPTIONS)) == rendered(merge([expected], OPTIONS)), text
+        return codes
 
     return codes_of
 
@@ -55,7 +56,7 @@ def test_random_specifications(compare):
 @pytest.mark.parametrize(("has_mistake", "failing"), [(False, None), (True, None), (True, "CheckDestinations")])
 def test_the_transient_loops_of_a_backbone(compare, tmp_path, has_mistake, failing):
     runner = Copying(2, failing)
-    codes = compare(write_shape("specs", tmp_path, 0.04, has_mistake=has_mistake).read_text(), runner)
+    codes = compare(write_shape("specs", tmp_path, 0.06, has_mistake=has_mistake).read_text(), runner)
     assert codes == ({"MOM407", "MOM701"} if has_mistake else {"MOM407"})
     assert runner.units["CheckDestinations"] > 2
     assert bool(runner.units["SweepParts"]) == bool(failing)

@@ -200,8 +200,7 @@ def _core_distances(
 ) -> NDArray[Any]:
     """Return the distances as [loc, dest] if all brokers forward messages, by rustworkx or Bellman-Ford."""
     if _FEW * dests.size > n >= _RUSTWORKX_FROM and costs.infinite < FLOAT_EXACT:
-        whole = _distances_rustworkx(n, tail, head, costs)
-        return whole if np.array_equal(dests, np.arange(n)) else whole.take(dests, axis=1)
+        return _distances_rustworkx(n, tail, head, costs, dests)
     whole = np.full((n, dests.size), costs.infinite, costs.whole.dtype)
     whole[dests, np.arange(dests.size)] = 0
     improved: NDArray[np.integer] = dests
@@ -244,23 +243,26 @@ def _least_of_runs(values: NDArray[Any], starts: NDArray[np.intp]) -> NDArray[An
     return least
 
 
-def _distances_rustworkx(n: int, tail: NDArray[np.int32], head: NDArray[np.int32], costs: ExactCosts) -> NDArray[Any]:
+def _distances_rustworkx(
+    n: int, tail: NDArray[np.int32], head: NDArray[np.int32], costs: ExactCosts, dests: NDArray[np.int64]
+) -> NDArray[Any]:
     # rustworkx uses floats, but integers below 2**53 keep every sum and comparison exact.
     import rustworkx
 
-    graph = rustworkx.PyDiGraph()
-    graph.add_nodes_from(range(n))
-    graph.add_edges_from(list(zip(tail.tolist(), head.tolist(), costs.whole.astype(np.float64).tolist(), strict=True)))
-    whole = np.full((n, n), costs.infinite, np.int64)
+    reverse = rustworkx.PyDiGraph()
+    reverse.add_nodes_from(range(n))
+    weights = costs.whole.astype(np.float64).tolist()
+    reverse.add_edges_from(list(zip(head.tolist(), tail.tolist(), weights, strict=True)))
+    by_dest = np.full((dests.size, n), costs.infinite, np.int64)
     if costs.whole.size and costs.whole.max() == 1:
-        hops = rustworkx.digraph_distance_matrix(graph, null_value=-1.0)
-        np.copyto(whole, hops, where=hops >= 0, casting="unsafe")
+        hops = rustworkx.digraph_distance_matrix(reverse, null_value=-1.0)[dests]
+        np.copyto(by_dest, hops, where=hops >= 0, casting="unsafe")
     else:
-        lengths = rustworkx.digraph_all_pairs_dijkstra_path_lengths(graph, float)
-        for loc, to in lengths.items():
-            whole[loc, list(to.keys())] = np.fromiter(to.values(), np.float64, len(to))
-    np.fill_diagonal(whole, 0)
-    return whole
+        for row, dest in enumerate(dests.tolist()):
+            lengths = rustworkx.digraph_dijkstra_shortest_path_lengths(reverse, dest, float)
+            by_dest[row, list(lengths.keys())] = np.fromiter(lengths.values(), np.float64, len(lengths))
+    by_dest[np.arange(dests.size), dests] = 0
+    return np.ascontiguousarray(by_dest.T)
 
 
 def _next_hops(
