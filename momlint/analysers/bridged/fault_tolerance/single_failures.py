@@ -18,6 +18,7 @@ from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check
 from momlint.analysers.bridged.failure_search.smt_failures import FailureModel
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs
 from momlint.analysers.bridged.fault_tolerance.branches import Loss, TreeBranches
+from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
 from momlint.analysers.bridged.fault_tolerance.interruptions import cut_beyond_uplink, interruption
 from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
@@ -65,9 +66,18 @@ class NormalDeliveries:
         """Return the deliveries that a failure stops, unless an end has failed without failover. Raises `TooLarge`."""
         moves = scenario.moved
         requirements = [entry for entry in self._requirements if entry.topic.name in self._routes]
-        # A loop that keeps renaming a topic has its own error, and may leave a delivery without advice.
-        verdict = check_requirements(scenario.working, moved=moves, requirements=requirements, undecided=[])
+        undecided: list[str] = []
+        verdict = check_requirements(scenario.working, moved=moves, requirements=requirements, undecided=undecided)
         missing = {(key, end.destination): servers for (key, end), servers in verdict.undelivered.items()}
+        if undecided:
+            # A loop that keeps renaming a topic has no end. A delivery without a chain of links is lost even so.
+            linked = ScenarioExemptions(scenario).sources
+            working = bit_set(range(len(scenario.normal.topology.brokers))) & ~bit_set(scenario.down)
+            for key in undecided:
+                for subscriber, _, _ in self._routes[key]:
+                    if (successor := subscriber.moved(moves.subscribers)) is not None:
+                        unlinked = working & ~linked[successor.broker]
+                        missing[key, successor.destination] = missing.get((key, successor.destination), 0) | unlinked
         lost: Deliveries = defaultdict(int)
         for key in {key for key, _ in missing}:
             for subscriber, number, publishers in self._routes[key]:
