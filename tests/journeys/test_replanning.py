@@ -194,7 +194,7 @@ def meets_its_requirements(text):
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(50)
+@pytest.mark.exhaustive(100)
 @pytest.mark.parametrize("seed", range(100))
 def test_a_random_edit_of_the_railway(rail, run, seed, record_property):
     text = edited(rail, Random(seed))
