@@ -71,9 +71,17 @@ class Cluster:
         workers = {process.pid for process in self._processes[1:]}
         return [pid for pid, parent in children().items() if parent in workers]
 
-    def kill_a_worker(self) -> None:
-        """Kill the first worker with its executors and their Python processes, as if its machine had failed."""
-        worker = self._processes[1]
+    def supervised_children(self) -> list[int]:
+        """Return the number of momlint's child processes below each worker."""
+        counts = []
+        for worker in self._processes[1:]:
+            commands = [Path(f"/proc/{pid}/cmdline").read_bytes() for pid in descendants(worker.pid)]
+            counts.append(sum(b"momlint.run.workers.child" in command for command in commands))
+        return counts
+
+    def kill_a_worker(self, number: int = 0) -> None:
+        """Kill a worker with its executors and their Python processes, as if its machine had failed."""
+        worker = self._processes[1 + number]
         for pid in [worker.pid, *descendants(worker.pid)]:
             with suppress(ProcessLookupError):  # a child may exit with its parent
                 os.kill(pid, signal.SIGKILL)
