@@ -68,11 +68,8 @@ def test_local_mode(spark, expected):
 def test_spark_connect(connect_url, expected):
     from pyspark.sql.connect.session import SparkSession
 
-    session = SparkSession(connect_url)
-    try:
+    with SparkSession(connect_url) as session:
         assert reports_on(session, expected) == expected
-    finally:
-        session.stop()
 
 
 def test_a_standalone_master(needs_spark, expected, tmp_path):
