@@ -76,7 +76,8 @@ class ReportedErrors:
             return False
         loaded = self._loaded
         # Outdated tables explain an unknown name in what ``plan`` has written, and only the search finds that out.
-        if loaded.topology is not None and loaded.topology.planned is not None:
+        # They do not explain a file that cannot be read. Every message would then be lost in every scenario.
+        if loaded.topology is not None and loaded.topology.planned is not None and loaded.topology.recovery_rows:
             from momlint.lint.outdated_tables import PlannedText
 
             if PlannedText(loaded).is_cause_of(finding):

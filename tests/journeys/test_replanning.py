@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 import momlint
+from bench.large_shapes import write_shape
 from momlint.cli import main
 from tests.support.paths import CHECKOUT, TESTS
 
@@ -220,3 +221,12 @@ def test_a_baseline_with_outdated_tables_does_not_hide_a_later_loss(run):
     assert run("check", str(FILE), "--baseline", "known.json", "--fail-on", "warning").code == 0
     FILE.write_text(text.replace("[[a, b], ", "[[b, d], "))
     assert run("check", str(FILE), "--baseline", "known.json").code == 1
+
+
+@pytest.mark.slow
+def test_a_missing_file_of_planned_tables_ends_a_long_check(tmp_path):
+    file = write_shape("tables", tmp_path / "backbone", 0.12)
+    file.with_name("tables.csv").unlink()
+    report = momlint.check(file)
+    assert [finding.code for finding in report.findings] == ["MOM102"]
+    assert report.proof.questions == 0
