@@ -29,7 +29,7 @@ from bench.large_shapes import write_shape
 from tests.run.workers.processes import descendants
 
 CORES, EXECUTORS = 2, 16
-_CHECK = ("check", "--no-cache", "--format", "json", "--timeout", "3600")
+_CHECK = ("check", "--no-cache", "--format", "json", "--timeout", "3600", "--max-file-mb", "1000")
 
 
 class Cost(NamedTuple):

@@ -36,7 +36,17 @@ def write_shape(shape: str, folder: Path, scale: float, *, has_mistake: bool = F
     file = folder / "topology.yaml"
     file.write_text("\n".join(("momlint: 1", *lines, "")))
     if shape == "tables":
-        command = [sys.executable, "-m", "momlint", "plan", str(file), "--in-place", "--output"]
+        command = [
+            sys.executable,
+            "-m",
+            "momlint",
+            "plan",
+            str(file),
+            "--in-place",
+            "--max-file-mb",
+            "1000",
+            "--output",
+        ]
         subprocess.run([*command, str(folder / "tables.csv")], check=True, capture_output=True)
         if has_mistake:
             _reverse_an_entry(folder / "tables.csv")

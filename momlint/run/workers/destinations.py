@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import ClassVar
 
-from momlint.analysers.routed.diagnosis.destinations import DestinationQuery, DestinationReport, check_destinations
+from momlint.analysers.routed.diagnosis.destinations import check_destinations
+from momlint.analysers.routed.questions.destinations import DestinationQuery, DestinationReport
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.run.workers.work import UnitFault, Work

@@ -48,13 +48,13 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
-    from momlint.analysers.routed.diagnosis.destinations import DestinationQuery, DestinationReport
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.latency import Timings
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
+    from momlint.analysers.routed.questions.destinations import DestinationQuery, DestinationReport
     from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, FailureEngine, Survey
     from momlint.analysers.routed.questions.question import Verdict
     from momlint.analysers.solving.limits import SolverLimits
@@ -294,7 +294,7 @@ class Parts:
 
     def destinations(self, query: DestinationQuery) -> DestinationReport | None:
         """Heal blocks of destinations, and check the transient loops and specifications of each."""
-        from momlint.analysers.routed.diagnosis.destinations import DestinationReport
+        from momlint.analysers.routed.questions.destinations import DestinationReport
         from momlint.run.workers.destinations import CheckDestinations
 
         # Scanning for loops, or checking a formula, costs about half as much as healing.

@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.paths import LongestPaths
     from momlint.analysers.routed.diagnosis.budget_scope import BudgetScope
     from momlint.analysers.routed.diagnosis.causes import Causes
-    from momlint.analysers.routed.diagnosis.destinations import DestinationReport
     from momlint.analysers.routed.diagnosis.exemptions import RoutedExemptions
     from momlint.analysers.routed.diagnosis.failure_impact import FailureImpact
     from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
@@ -30,6 +29,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.needs import Needs
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
     from momlint.analysers.routed.query_runner import QueryRunner
+    from momlint.analysers.routed.questions.destinations import DestinationReport
     from momlint.model.topology.resolved import Topology
 
 
@@ -68,8 +68,9 @@ class CheckContext(EngineResults):
         topology, overlay, spread = self.topology, self.declared_overlay, self.ask.spread
         if spread is None or overlay.routed is None or topology.incomplete or has_client_edges(topology):
             return None
-        from momlint.analysers.routed.diagnosis.destinations import DestinationQuery, destinations_of, path_formulas
+        from momlint.analysers.routed.diagnosis.destinations import destinations_of, path_formulas
         from momlint.analysers.routed.overlay.subnetworks import few_relays
+        from momlint.analysers.routed.questions.destinations import DestinationQuery
         from momlint.analysers.temporal.vocabulary import names_of
 
         names = names_of(topology)

@@ -7,47 +7,21 @@ A block heals its destinations once. It then scans them for transient loops, and
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData, blocks
 from momlint.analysers.routed.overlay.excerpt import LoopSummary
 from momlint.analysers.routed.overlay.moves import moves
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.sweeps import loops_of, summary_of, sweep
-from momlint.analysers.routed.specs.ctl import InitialState, PathChecker, destinations_read
+from momlint.analysers.routed.questions.destinations import DestinationQuery, DestinationReport
+from momlint.analysers.routed.specs.ctl import PathChecker, destinations_read
 from momlint.analysers.temporal.reading import read_spec
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.temporal.formula import Formula
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
     from momlint.model.topology.resolved import Spec
-
-
-class DestinationQuery(NamedTuple):
-    """What each block checks on a partial `overlay`, for the ascending `dests`. A block may take `seconds`."""
-
-    overlay: Overlay
-    dests: Sequence[int]
-    scans_loops: bool
-    names: SpecVocabulary
-    formulas: Sequence[Formula]
-    seconds: float
-
-
-class DestinationReport(NamedTuple):
-    """The transient loops, and the first initial state in which each formula is false, if there is one."""
-
-    loops: LoopSummary
-    failing: Sequence[InitialState | None]
-
-    @classmethod
-    def joined(cls, parts: Sequence[DestinationReport]) -> DestinationReport:
-        """Merge the reports of one or more blocks."""
-        failing = []
-        for states in zip(*(part.failing for part in parts), strict=True):
-            failing.append(min(filter(None, states), default=None))
-        return cls(LoopSummary.joined([part.loops for part in parts]), failing)
 
 
 def path_formulas(names: SpecVocabulary, specs: Sequence[Spec]) -> list[Formula]:

@@ -17,12 +17,13 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from momlint.analysers.routed.overlay.moves import Moves
 from momlint.analysers.routed.overlay.moves import moves as moves_of
+from momlint.analysers.routed.questions.destinations import InitialState
 from momlint.analysers.routed.specs.lasso import ALIKE, Lasso, TracedMessage, trace_of
 from momlint.analysers.routed.specs.states import PathStates, path_states
 from momlint.analysers.solving.limits import GaveUp
@@ -50,15 +51,6 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
-
-
-class InitialState(NamedTuple):
-    """A failing initial state. The field order determines which one is reported."""
-
-    colour: int
-    source: int
-    dest: int
-    topic: int
 
 
 def decide_walks(
