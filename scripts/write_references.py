@@ -120,7 +120,7 @@ def kind(schema: dict[str, Any]) -> str:
         return f"map of name to {kind(values)}" if isinstance(values, dict) and values else "map"
     if type_ in ("number", "integer"):
         return ("whole number" if type_ == "integer" else "number") + _bounds(schema)
-    return {"boolean": "boolean"}.get(str(type_), "any value")
+    return "boolean" if type_ == "boolean" else "any value"
 
 
 def _bounds(schema: dict[str, Any]) -> str:
