@@ -97,3 +97,21 @@ def test_the_laws_hold():
                 found += [f"{seed}: {name}: {line}" for line in lines]
     assert found == []
     assert applied == set(LAWS)
+
+
+def test_a_local_subscription_that_misses_a_part_of_a_publication_withholds_the_proof():
+    document = {
+        "momlint": 1,
+        "brokers": {"hub": {}, "stub": {"transit": False}, "far": {}, "edge": {}},
+        "routing": {"protocol": "relay"},
+        "links": [
+            {"id": "first", "between": ["hub", "stub"]},
+            {"id": "second", "between": ["stub", "far"]},
+            {"id": "uplink", "from": "edge", "to": "hub"},
+        ],
+        "topics": {"#": {"publishers": ["stub", "edge"], "subscribers": ["hub"]}},
+        "subscriptions": [{"at": "far", "filter": "a/#", "local": True}],
+    }
+    report = check(document)
+    assert report.verdict.status.value == "not-proved"
+    assert not [*disagreements(document, report)]

@@ -520,9 +520,10 @@ class _BridgedAnalysis:
         topology = self.topology
         classes = self.outcomes.queries.asked if self.outcomes is not None else 0
         confirmed = self.outcomes.queries.confirmed if self.outcomes is not None else 0
-        # The bindings in a broker's configuration are not requirements.
+        # Bindings are not requirements, but one that a topology file lists must not miss a declared publication.
+        has_loss = self.loaded.configuration is None and any(draft.code == "MOM803" for draft in self._delivery_drafts)
         has_subscriptions = bool(topology.links) and any(
-            not interest.local for interest in topology.subscriptions or ()
+            has_loss or not interest.local for interest in topology.subscriptions or ()
         )
         by_nusmv = self._confirmed_specifications if self.request.engine == "nusmv" else 0
         confirmed += self._confirmed_specifications
