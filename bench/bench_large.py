@@ -14,7 +14,9 @@ import argparse
 import sys
 import tempfile
 import time
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
+from typing import NamedTuple
 
 from bench.bench_estates import CHECKOUT, check, print_row
 from bench.large_shapes import SIZES, write_shape
@@ -23,15 +25,32 @@ from bench.large_shapes import SIZES, write_shape
 LIMIT = 900
 
 
-def time_shape(shape: str, folder: Path, options: argparse.Namespace) -> bool:
-    """Print the rows of one shape. Return whether all answers are right."""
+class PlainRun(NamedTuple):
+    """A topology file, with the answer of the plain search and its CPU seconds."""
+
+    file: Path
+    is_sound: bool
+    seconds: float
+
+
+def _search_plainly(shape: str, folder: Path, scale: float, has_mistake: bool) -> PlainRun:
     from bench.plain_large import is_sound
 
-    scale = options.scale
-    file = write_shape(shape, folder / shape, scale)
+    file = write_shape(shape, folder, scale, has_mistake=has_mistake)
     started = time.process_time()
-    is_right = is_sound(shape, file)
-    plain_seconds = time.process_time() - started
+    return PlainRun(file, is_sound(shape, file), time.process_time() - started)
+
+
+def search_plainly(shape: str, folder: Path, scale: float, *, has_mistake: bool) -> PlainRun:
+    """Write and search an estate in another process. The peak memory of this one would count for each later check."""
+    with ProcessPoolExecutor(1) as process:
+        return process.submit(_search_plainly, shape, folder, scale, has_mistake).result()
+
+
+def time_shape(shape: str, folder: Path, options: argparse.Namespace) -> bool:
+    """Print the rows of one shape. Return whether all answers are right."""
+    scale = options.scale
+    file, is_right, plain_seconds = search_plainly(shape, folder / shape, scale, has_mistake=False)
     sound = check(CHECKOUT, file, LIMIT)
     print_row(shape, scale, "sound", sound, f"plain search: {plain_seconds:.2f} s")
     is_right &= sound.status == "proved"
@@ -39,10 +58,10 @@ def time_shape(shape: str, folder: Path, options: argparse.Namespace) -> bool:
         before = check(options.before.resolve(), file, LIMIT)
         print_row(shape, scale, "before", before, f"now to before: {sound.seconds / before.seconds:.2f}")
     if not options.sound_only:
-        wrong_file = write_shape(shape, folder / f"{shape}-mistake", scale, has_mistake=True)
-        wrong = check(CHECKOUT, wrong_file, LIMIT)
+        plain = search_plainly(shape, folder / f"{shape}-mistake", scale, has_mistake=True)
+        wrong = check(CHECKOUT, plain.file, LIMIT)
         print_row(shape, scale, "mistake", wrong, f"to sound: {wrong.seconds / sound.seconds:.2f}")
-        is_right &= wrong.status == "failed" and not is_sound(shape, wrong_file)
+        is_right &= wrong.status == "failed" and not plain.is_sound
     return is_right
 
 

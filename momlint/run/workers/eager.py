@@ -6,12 +6,15 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
+from momlint.analysers.routed.overlay.form import Overlay
 from momlint.run.workers.spread import Parts
 from momlint.run.workers.work import Runner
 
 #: The number of queries of each kind that are distributed however small they are. The search for a correction repeats
 #: a query hundreds of times, and each Spark stage takes about a second.
 FIRST_QUERIES = 2
+#: A small query about an overlay with more required pairs and next hops is not worth sending that overlay.
+_LARGE_OVERLAY = 500_000
 
 
 class EagerParts:
@@ -27,9 +30,16 @@ class EagerParts:
             raise AttributeError(kind)
 
         def query(*arguments: Any, **named: Any) -> Any:
-            parts = self._every if self._distributed[kind] < FIRST_QUERIES else self._large
+            is_eager = self._distributed[kind] < FIRST_QUERIES and not any(map(_is_large_overlay, arguments))
+            parts = self._every if is_eager else self._large
             result = getattr(parts, kind)(*arguments, **named)
             self._distributed[kind] += result is not None
             return result
 
         return query
+
+
+def _is_large_overlay(argument: object) -> bool:
+    if not isinstance(argument, Overlay):
+        return False
+    return argument.pair_source.size + argument.base_entries + argument.delta_key.size > _LARGE_OVERLAY

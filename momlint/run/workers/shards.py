@@ -6,6 +6,8 @@ from collections.abc import Sequence
 
 #: The target CPU seconds per shard. Smaller shards add task overhead, and larger ones leave workers idle at the end.
 TARGET = 2.0
+#: The CPU seconds of a block of destinations. Each block first builds arrays that grow with the whole network.
+BLOCK_TARGET = 10.0
 #: A query below this many CPU seconds is not divided, because a stage would cost more.
 FROM = 3.0
 #: Small jobs use smaller shards, so that each worker gets about this many.

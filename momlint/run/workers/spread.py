@@ -31,7 +31,7 @@ from momlint.run.workers.parts import (
     whole_timings,
     whole_verdict,
 )
-from momlint.run.workers.shards import FROM, ROUNDS, TARGET
+from momlint.run.workers.shards import BLOCK_TARGET, FROM, ROUNDS, TARGET
 from momlint.run.workers.work import Runner, Work
 
 if TYPE_CHECKING:
@@ -255,7 +255,7 @@ class Parts:
             seconds += _healing_seconds(overlay, int(np.count_nonzero(~overlay.routed[distinct_dests])))
         if seconds < self._least or len(sources) < 2:
             return None
-        count = max(self._part_count(seconds), ROUNDS * self._runner.workers)
+        count = self._block_count(seconds)
         pairs = blocks_of_pairs(dests.astype(np.int32), distinct_dests.size / count)
         work = TimeParts(
             overlay,
@@ -289,7 +289,7 @@ class Parts:
         seconds = table.rows * route_seconds(request.engine)
         if seconds < self._least or not table.rows:
             return None
-        blocks = blocks_in_memory(len(topology.brokers), table, request.engine, self._runner.workers)
+        blocks = blocks_in_memory(len(topology.brokers), table, self._block_count(seconds), self._runner.workers)
         return CheckRoutes(blocks, topology, table, request).report(self._runner, seconds)
 
     def destinations(self, query: DestinationQuery) -> DestinationReport | None:
@@ -301,9 +301,12 @@ class Parts:
         seconds = _healing_seconds(query.overlay, len(query.dests)) * (2 + query.scans_loops + len(query.formulas)) / 2
         if seconds < self._least or len(query.dests) < 2:
             return None
-        count = min(len(query.dests), max(self._part_count(seconds), ROUNDS * self._runner.workers))
+        count = min(len(query.dests), self._block_count(seconds))
         blocks = [block.tolist() for block in np.array_split(np.asarray(query.dests), count)]
-        reports = [report for report in self._run(CheckDestinations(query, blocks), seconds) if report is not None]
+        no_pairs = query.overlay.pair_source[:0]  # They can be most of the overlay, and no block reads them.
+        overlay = replace(query.overlay, pair_source=no_pairs, pair_dest=no_pairs)
+        work = CheckDestinations(query._replace(overlay=overlay), blocks)
+        reports = [report for report in self._run(work, seconds) if report is not None]
         return DestinationReport.joined(reports) if len(reports) == count else None
 
     def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
@@ -399,6 +402,11 @@ class Parts:
         """Return the bounds of equal blocks of the items of a query that takes `seconds`."""
         count = min(items, self._part_count(seconds), _BLOCKS_PER_WORKER * self._part_count(0))
         return [items * block // count for block in range(count + 1)]
+
+    def _block_count(self, seconds: float) -> int:
+        """Return the number of blocks of destinations for a query of `seconds`. All workers get the same number."""
+        workers = self._runner.workers
+        return workers * max(ROUNDS, round(seconds / BLOCK_TARGET / workers))
 
     def _part_count(self, seconds: float) -> int:
         """Return the number of parts for a query of `seconds`: at least two, and at least one per worker."""

@@ -22,7 +22,7 @@ from momlint.analysers.routed.overlay.excerpt import BlockReport, Excerpt, RowGr
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.lint import Options
-from momlint.run.workers.shards import ROUNDS, TARGET
+from momlint.run.workers.shards import TARGET
 from momlint.run.workers.work import JobInputs, Runner, UnitFault, Work
 
 if TYPE_CHECKING:
@@ -193,12 +193,8 @@ def check_tables(
             seconds = route_seconds(options.engine) * sum(piece.rows for piece in layout.pieces)
             if seconds < least:
                 continue
-            work = CheckBlocks(
-                blocks_of(layout, _routes_per_block(layout.brokers, options.engine), runner.workers),
-                path,
-                options,
-                layout,
-            )
+            routes_per_block = max(TARGET / route_seconds(options.engine), layout.brokers**2 / _PAIRS_PER_ROUTE)
+            work = CheckBlocks(blocks_of(layout, routes_per_block, runner.workers), path, options, layout)
             report = work.report(runner, seconds)
             excerpts = checked.setdefault(path, {})
             if report.usable:
@@ -206,18 +202,12 @@ def check_tables(
     return checked
 
 
-def blocks_in_memory(
-    brokers: int, table: RecoveryTable, engine: EngineChoice, workers: int
-) -> list[tuple[range, range]]:
-    """Like `blocks_of`, for a table whose blocks may end after any destination."""
-    counts = np.bincount(table.to, minlength=brokers).tolist()
-    pieces = [RowGroup("", dest, 0, rows, dest, dest) for dest, rows in enumerate(counts)]
-    routes = min(_routes_per_block(brokers, engine), table.rows / (workers * ROUNDS))
-    return blocks_of(TableLayout(0, brokers, table.colours, tuple(pieces)), routes, workers)
-
-
-def _routes_per_block(brokers: int, engine: EngineChoice) -> float:
-    return max(TARGET / route_seconds(engine), brokers**2 / _PAIRS_PER_ROUTE)
+def blocks_in_memory(brokers: int, table: RecoveryTable, count: int, workers: int) -> list[tuple[range, range]]:
+    """Split a table in memory into about `count` blocks. Each can end after any destination."""
+    routes_to = np.bincount(table.to, minlength=brokers).tolist()
+    pieces = [RowGroup("", dest, 0, rows, dest, dest) for dest, rows in enumerate(routes_to)]
+    # `blocks_of` ends a block between two row groups once it is half full.
+    return blocks_of(TableLayout(0, brokers, table.colours, tuple(pieces)), 2 * table.rows / count, workers)
 
 
 def blocks_of(layout: TableLayout, routes: float, workers: int) -> list[tuple[range, range]]:
