@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from momlint.base import drives
+from momlint.base import drives, snapshots
 
 
 @pytest.mark.every_case
@@ -20,7 +20,8 @@ from momlint.base import drives
     ],
 )
 def test_a_path_is_compared_with_a_folder(monkeypatch, path, relative, is_within, shared):
-    monkeypatch.setattr(drives, "os", SimpleNamespace(path=ntpath, sep="\\", curdir=".", pardir=".."))
+    for module in (drives, snapshots):
+        monkeypatch.setattr(module, "os", SimpleNamespace(path=ntpath, sep="\\", curdir=".", pardir=".."))
     assert drives.relative_path(path, r"C:\mill") == relative
     assert drives.is_within(path, r"C:\mill") == is_within
     assert drives.nearness(path, r"C:\mill") == len(shared)

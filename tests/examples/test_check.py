@@ -100,13 +100,6 @@ def topics_of(topology: Topology, pairs: list[tuple[str, str]]) -> list[str]:
     ]
 
 
-def test_a_loop_that_lengthens_its_topic_hides_no_single_point_of_failure() -> None:
-    _, report = check("relayed/growing.yaml")
-    notes = [finding for finding in report["findings"] if finding["code"] == "MOM501"]
-    # The hub, and the links from both sites to the cloud.
-    assert [note["span"]["start"]["line"] for note in notes] == [3, 6, 7, 8]
-
-
 def test_every_example_is_listed_here() -> None:
     # tests/docs runs the examples of the packaging formats.
     packaged = {path.parent for path in EXAMPLES.rglob("*.yaml") if kind_on_disk(str(path)) in FORMATS}

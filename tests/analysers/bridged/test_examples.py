@@ -33,11 +33,10 @@ def drafts(text: str) -> list[Draft]:
     return found
 
 
-@pytest.mark.parametrize(("name", "codes"), [("plant", ["MOM501"] * 4), ("growing", ["MOM807", "MOM501", "MOM501"])])
+@pytest.mark.parametrize(("name", "codes"), [("plant", ["MOM501"] * 4), ("growing", ["MOM807", *["MOM501"] * 4])])
 def test_an_example(name: str, codes: list[str]) -> None:
     found = drafts((EXAMPLES / f"{name}.yaml").read_text(encoding="utf-8"))
     # The hub and the three links towards the cloud are single points of failure.
-    # A failure that leaves the growing loop in place gets no advice.
     assert [draft.code for draft in found] == codes
 
 

@@ -53,6 +53,7 @@ class Bypasses:
         self._failing_broker = failing_broker
         self._rows = rows
         self._known: dict[_Gap, _Bypass | None] = {}
+        self._has_proportion_rows = False
 
     def unproved(self, path: Sequence[Arc], limit: int, colours: int) -> int:
         """Return those of some colours in which neither a path nor one bypass keeps its route within `limit`.
@@ -61,6 +62,8 @@ class Bypasses:
         """
         if not path:
             return colours
+        if not self._has_proportion_rows:
+            self._add_proportion_rows()
         start = self._model.start(self._measure, path[0].tail)
         length = self._length(path)
         room = limit - start - length
@@ -79,6 +82,14 @@ class Bypasses:
             failing_earlier |= failing
         self._rows.update([(length + longest, longest, length), (limit, start, length + longest)])
         return unproved
+
+    def _add_proportion_rows(self) -> None:
+        """Let the solver check that each arc has the same ratio of length to cost, on which every bound relies."""
+        first = self._model.arcs[0]
+        for arc in self._model.arcs:
+            own, expected = arc.length(self._measure) * first.cost, first.length(self._measure) * arc.cost
+            self._rows.update([(own, expected, 0), (expected, own, 0)])
+        self._has_proportion_rows = True
 
     def _gaps(self, path: Sequence[Arc], colours: int) -> Iterator[tuple[_Gap, int]]:
         """Yield each link and inner broker of a path that fails in some of the `colours`, with those colours."""

@@ -7,6 +7,7 @@ import pytest
 from momlint.analysers.routed.checks import find_mixed_scenario_loop
 from momlint.analysers.routed.checks.explain_transients import explain
 from momlint.analysers.routed.checks.find_mixed_scenario_loop import find
+from momlint.analysers.routed.overlay import sweeps
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.routed.checks.timed_topologies import context_of
 
@@ -120,7 +121,7 @@ def test_no_finding_without_a_normal_colour() -> None:
 
 
 def test_cycle_that_fails_replay_is_an_internal_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(find_mixed_scenario_loop, "closes", lambda *_: False)
+    monkeypatch.setattr(sweeps, "closes", lambda *_: False)
     options = Options(select=("MOM407", "MOM902"), sections=("transients",))
     report = merge([lint_bytes(ring("{a: [], b: [1--2]}").encode(), "x.yaml", options)], options)
     assert {finding.code for finding in report.findings} == {"MOM902"}
