@@ -14,7 +14,7 @@ from typing import NamedTuple, overload
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.analysers.routed.overlay.colour_sets import compact, starts_of
+from momlint.analysers.routed.overlay.colour_sets import compact, gather, starts_of
 from momlint.analysers.routed.overlay.excerpt import BlockReport
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.findings import Place
@@ -79,20 +79,25 @@ class RecoveryTable:
         inside[run] = False
         return np.flatnonzero(inside).astype(np.int32)
 
-    def towards(self, is_held: NDArray[np.bool_]) -> RecoveryTable:
-        """Return the routes to the destinations in `is_held` (bool[N])."""
-        is_kept, lengths = is_held[self.to], np.diff(self.start)
+    def select(self, rows: NDArray[np.intp], shared: int = 0) -> RecoveryTable:
+        """Return some routes, of which the last `shared` come from patterns."""
+        start, listed = gather(self.start, self.listed, rows)
         return RecoveryTable(
             self.colours,
-            broker=self.broker[is_kept],
-            to=self.to[is_kept],
-            via=self.via[is_kept],
-            inverted=self.inverted[is_kept],
-            start=starts_of(lengths[is_kept]),
-            listed=self.listed[np.repeat(is_kept, lengths)],
-            position=self.position[is_kept],
-            shared=int(np.count_nonzero(is_kept[self.rows - self.shared :])),
+            broker=self.broker[rows],
+            to=self.to[rows],
+            via=self.via[rows],
+            inverted=self.inverted[rows],
+            start=start,
+            listed=listed,
+            position=self.position[rows],
+            shared=shared,
         )
+
+    def towards(self, is_held: NDArray[np.bool_]) -> RecoveryTable:
+        """Return the routes to the destinations in `is_held` (bool[N])."""
+        rows = np.flatnonzero(is_held[self.to])
+        return self.select(rows, shared=int(np.count_nonzero(rows >= self.rows - self.shared)))
 
     def named_colours(self) -> NDArray[np.bool_]:
         """Return a mask (bool[C]) of the colours that have at least one route."""

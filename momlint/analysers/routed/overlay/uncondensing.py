@@ -90,7 +90,7 @@ def uncondense(table: RecoveryTable, n: int, home: int, held: NDArray[np.bool_] 
         rows = np.sort(order[begin:end])
         # Merging needs at least one part.
         low, high = (int(dests[0]), int(dests[-1])) if dests.size else (first, first)
-        part = _Uncondense(_select_rows(table, rows), n, home, low, high + 1 - low).run()
+        part = _Uncondense(table.select(rows), n, home, low, high + 1 - low).run()
         parts.append(part.of_rows(rows))
     del order
     return _merge_parts(table, n, parts)
@@ -102,20 +102,6 @@ def _by_block(table: RecoveryTable, n: int, step: int) -> tuple[NDArray[np.intp]
     # numpy radix-sorts 16-bit integers, about ten times faster than wider ones.
     block = (table.to // step).astype(np.uint16 if blocks < 1 << 16 else np.int32)
     return np.argsort(block, kind="stable"), [0, *np.cumsum(np.bincount(block, minlength=blocks)).tolist()]
-
-
-def _select_rows(table: RecoveryTable, rows: NDArray[np.intp]) -> RecoveryTable:
-    start, listed = gather(table.start, table.listed, rows)
-    return RecoveryTable(
-        table.colours,
-        broker=table.broker[rows],
-        to=table.to[rows],
-        via=table.via[rows],
-        inverted=table.inverted[rows],
-        start=start,
-        listed=listed,
-        position=table.position[rows],
-    )
 
 
 class _Part(NamedTuple):
