@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import resource
 import subprocess
 import sys
 import tempfile
@@ -55,7 +56,7 @@ class StageCost(NamedTuple):
 
 
 def tree_seconds() -> float:
-    """Return the CPU seconds of this process and its descendants, including those that have ended."""
+    """Return the CPU seconds of this process and its descendants, including those that a parent has waited for."""
     ticks = 0
     for process in (os.getpid(), *descendants(os.getpid())):
         with suppress(OSError):  # The process has ended, so its parent counts it.
@@ -66,9 +67,12 @@ def tree_seconds() -> float:
 def by_command(file: Path, jobs: int) -> Cost:
     """Check a file with a new command."""
     command = [sys.executable, "-m", "momlint", *_CHECK, "--jobs", str(jobs), str(file)]
-    started, cpu = time.monotonic(), tree_seconds()
+    # `tree_seconds` would drop when Spark ends an idle worker meanwhile.
+    started, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
     process = subprocess.run(command, cwd=CHECKOUT, stdout=subprocess.PIPE, text=True, check=False)
-    return Cost(time.monotonic() - started, tree_seconds() - cpu, process.stdout)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    return Cost(time.monotonic() - started, cpu, process.stdout)
 
 
 def on_spark(file: Path) -> tuple[Cost, list[StageCost]]:
