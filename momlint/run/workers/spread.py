@@ -140,7 +140,8 @@ class Parts:
 
         if seconds < self._least:
             return None
-        work = ScreenFailures(screening, screening.tasks(self._part_count(seconds)))
+        # Each part encodes the whole network again, so further parts would only add work.
+        work = ScreenFailures(screening, screening.tasks(self._part_count(0)))
         if work.units < 2:
             return None
         answers = [*self._runner.run(work, [seconds / work.units] * work.units)]
