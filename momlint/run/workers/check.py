@@ -65,7 +65,7 @@ def check_units(
     A file that needs at least `large` CPU seconds is checked by itself, and its queries of at least `least` CPU seconds
     are distributed. `limits` applies to standard input and to a lead on this machine; other work has the runner's
     limits. `fetch` reads remote recovery tables, and `finish` builds the report. With `is_eager`, the `FEW` largest
-    units are divided however small they are. `note` is told if a division starts again.
+    units are divided however small they are. `note` receives a line if a division starts again.
     """
     is_serial = isinstance(runner, Serial)
     staged = {} if is_serial else _staged(paths, options, runner, 0.0 if is_eager else least)

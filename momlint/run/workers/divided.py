@@ -31,7 +31,7 @@ _TASKS_PER_WORKER = (1, 3, 9)
 
 
 def check_divided(start: StartCheck, runner: Runner, limits: ShardLimits, note: Callable[[str], None]) -> FileResult:
-    """Run all stages of a check. `limits` applies to a lead on this machine, and `note` is told of a lost one."""
+    """Run all stages of a check. `limits` applies to a lead on this machine, and `note` reports a lost one."""
     file = first_file(start.path)
     if runner.is_remote:
         for _ in range(_REMOTE_LEADS):

@@ -237,8 +237,11 @@ class Outlines:
 
     @cached_property
     def _renaming_arcs(self) -> set[int]:
-        arcs = enumerate(self._relay.arcs)
-        return {number for number, arc in arcs for entry in arc.entries if entry.strip or entry.add or entry.whole}
+        renaming = set()
+        for number, arc in enumerate(self._relay.arcs):
+            if any(entry.strip or entry.add or entry.whole for entry in arc.entries):
+                renaming.add(number)
+        return renaming
 
 
 def _positions(relay: Relay, arc: Arc, choice: AddressChoice, ends: list[int]) -> Hashable:
