@@ -232,18 +232,34 @@ def _exemptions(report: Report, *, is_brief: bool) -> Iterator[str]:
         routes = {(route.topic if is_by_topic else None, route.publisher, route.subscriber) for route in named}
         subject = counted(len(routes), "route is", "routes are")
     total = "" if is_brief or exempt == 1 else f", with {exempt:,} exemptions in all"
-    if 1 < len(named) < MAX_EXEMPTIONS and all(route.reason == "tolerated-failure" for route in named):
-        yield f"{subject} exempt while an end is down{total}."
+    scenario = _exempting_scenario(report.verdict, exempt)
+    if not _exempts_only_failed_ends(report):
+        yield f"{subject} exempt in {scenario or 'a scenario'}{total}."
+    elif scenario:
+        ends = "its publisher or subscriber is" if subject.endswith(" is") else "their publishers or subscribers are"
+        yield f"{subject} exempt in {scenario}, where {ends} down{total}."
     else:
-        yield f"{subject} exempt in {_exempting_scenario(report.verdict, exempt)}{total}."
+        # Below "32 routes deliver", a count of 32 exempt routes would read as if nothing was proved.
+        yield "A route need not deliver while its own publisher or subscriber is down."
+        if not is_brief:
+            yield f"{subject} exempt for that time{total}."
+
+
+def _exempts_only_failed_ends(report: Report) -> bool:
+    """Return whether each exemption is known to be for a publisher or a subscriber that is down."""
+    reasons = {route.reason for route in report.verdict.exemptions}
+    # A topology lists the routes of its declared scenarios first, and only those can have another reason.
+    has_all_scenarios = "tolerated-failure" in reasons and report.summary.deployments <= 1
+    has_all_reasons = 0 < len(report.verdict.exemptions) < MAX_EXEMPTIONS or has_all_scenarios
+    return has_all_reasons and "no-path" not in reasons
 
 
 def _exempting_scenario(verdict: Verdict, exempt: int) -> str:
-    """Name the scenario of the exempt routes, if the verdict lists them all and they share one."""
+    """Name the scenario of the exempt routes if the verdict lists them all and they share one. Else return ``""``."""
     match [*{route.colour for route in verdict.exemptions}]:
         case [str(colour)] if len(verdict.exemptions) >= exempt:
             return f"scenario `{colour}`"
-    return "a scenario"
+    return ""
 
 
 def _unchecked_delivery(proof: Proof) -> Iterator[str]:
@@ -264,29 +280,31 @@ def _methods(proof: Proof, verdict: Verdict, *, with_reliance: bool = True) -> I
     reliance = _reliance(verdict) if with_reliance else ""
     if proof.decided_twice:
         solvers = dict.fromkeys(name for engine, name in names.items() if engine not in ("graph", "ctl"))
-        confirmed = f"{joined([*solvers])} confirmed {_confirmed_extent(proof, verdict)}"
-        yield f"{confirmed}, but relied {reliance}." if reliance else f"{confirmed}."
+        yield _confirmed(joined([*solvers]), proof, verdict, reliance)
     elif names:
         checked = f"Checked by {joined([*dict.fromkeys(names.values())])}."
         if proof.unconfirmed and proof.solver not in names.values():
-            checked += f" {proof.solver} confirmed none of the result."
+            checked += f" {proof.solver} confirmed none of the result, which momlint proved without it."
         yield f"{checked} {proof.solver} relied {reliance}." if reliance else checked
     if len(names) > 1 and (unconfirmed := [*dict.fromkeys(proof.unconfirmed)]):
         more = [f"{len(unconfirmed) - _MAX_UNCONFIRMED:,} more"] if len(unconfirmed) > _MAX_UNCONFIRMED else []
         yield f"Not cross-checked: {'; '.join(unconfirmed[:_MAX_UNCONFIRMED] + more)}."
 
 
-def _confirmed_extent(proof: Proof, verdict: Verdict) -> str:
-    """Describe how much of the result the second engine confirmed."""
+def _confirmed(solver: str, proof: Proof, verdict: Verdict, reliance: str) -> str:
+    """Say how much of the result the second engine confirmed, and that the rest is proved too."""
     names: dict[SolverCheck, list[str]] = {check: [] for check in SolverCheck}
     for entry in verdict.properties:
         check = SolverCheck.SEARCH if "nusmv" in entry.engines else entry.solver
         names[check].append(entry.name.replace("-", " "))
-    if names[SolverCheck.PARTIAL] or not (names[SolverCheck.WITNESS] or names[SolverCheck.SEARCH]):
-        return "part of the result"
-    if names[SolverCheck.NONE]:
-        return f"all but {joined(names[SolverCheck.NONE])}"
-    return "the result" if proof.decided_twice == proof.questions else "part of the result"
+    has_whole_properties = not names[SolverCheck.PARTIAL] and (names[SolverCheck.WITNESS] or names[SolverCheck.SEARCH])
+    if has_whole_properties and (others := names[SolverCheck.NONE]):
+        extent = f"all but {joined(others)}, which momlint proved without it"
+    elif has_whole_properties and proof.decided_twice == proof.questions:
+        return f"{solver} confirmed the result" + (f", but relied {reliance}." if reliance else ".")
+    else:
+        extent = "part of the result, and one engine alone proved the rest"
+    return f"{solver} confirmed {extent}." + (f" {solver} relied {reliance}." if reliance else "")
 
 
 def _reliance(verdict: Verdict) -> str:

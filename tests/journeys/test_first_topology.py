@@ -51,9 +51,10 @@ def test_the_verdict_cites_the_reported_fault_of_a_default_route():
 
 
 def test_the_verdict_names_the_only_colour_with_exempt_routes(run, tmp_path):
-    assert "1 route is exempt in scenario `blue`." in run("check", str(FILE)).out
+    out = run("check", str(FILE)).out
+    assert "1 route is exempt in scenario `blue`, where its publisher or subscriber is down." in out
     (tmp_path / "t.yaml").write_text(FIRST.replace("  green: []", "  green: []\n  grey: [bern]"))
-    assert "2 routes are exempt in a scenario." in run("check", str(tmp_path / "t.yaml")).out
+    assert "2 routes are exempt for that time" in run("check", str(tmp_path / "t.yaml"), "--verbose").out
 
 
 @pytest.mark.parametrize(("red", "is_needed"), [("oslo--bern", True), ("bern--riga", False)])

@@ -180,7 +180,9 @@ def test_the_verdict_names_the_property_and_the_engines() -> None:
     some = report(
         proof=Proof(engines=("graph", "smt"), questions=3, decided_twice=1, unconfirmed=("a", "b"), estates=1)
     )
-    assert render(some, verbose=True).endswith("\n  z3 confirmed part of the result.\n  Not cross-checked: a; b.\n")
+    assert render(some, verbose=True).endswith(
+        "\n  z3 confirmed part of the result, and one engine alone proved the rest.\n  Not cross-checked: a; b.\n"
+    )
     unasked = report(proof=Proof(engines=("graph",), questions=1))
     assert render(unasked).endswith("\nNot proved: no selected rule checks delivery.\n")
     specs = report(proof=Proof(engines=("ctl",), questions=1, estates=1, specifications=1))

@@ -101,7 +101,8 @@ def test_the_verdict_names_a_query_above_the_limit(
     monkeypatch.setattr(cross_check, limit, 0)
     (tmp_path / "topology.yaml").write_text(topology([(0, 1, True)], 1))
     assert main(["check", "--verbose", str(tmp_path / "topology.yaml")]) == 0
-    assert re.search(r"z3 confirmed all but durability\.\n  Not cross-checked: where [^;]+$", capsys.readouterr().out)
+    confirmed = "z3 confirmed all but durability, which momlint proved without it."
+    assert re.search(rf"{confirmed}\n  Not cross-checked: where [^;]+$", capsys.readouterr().out)
     assert main(["check", "--engine", "smt", str(tmp_path / "topology.yaml")]) == 0
     assert "z3 confirmed the result" in capsys.readouterr().out
 
