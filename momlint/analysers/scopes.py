@@ -25,6 +25,12 @@ def tolerated_loss(topology: Topology) -> str:
     return f"the loss of {describe_cases(limits, single='one ')}"
 
 
+def specifications_without_failures(topology: Topology) -> frozenset[bool]:
+    """Return the field of that name in the `Proof` of a topology."""
+    omits_failures = topology.specs and topology.tolerate is not None and topology.tolerate.has_failures
+    return frozenset([topology.colours_declared] if omits_failures else [])
+
+
 def _as_patterns(names: Sequence[str], brokers: Collection[str]) -> tuple[str, ...]:
     """Shorten a long list of names. ``hub-*`` stands for several names if it matches no other of the `brokers`."""
     if len(names) <= LISTED:

@@ -439,6 +439,8 @@ class Proof:
     #: The number of decided specifications, and of violated ones.
     specifications: int = 0
     false_specifications: int = 0
+    #: For each topology whose specifications omit its tolerated failures: whether it declares failure scenarios.
+    specifications_without_failures: frozenset[bool] = frozenset()
     #: The number of topologies that were checked under failures without recovery routes, by ``after_failure`` mode.
     healing: int = 0
     keeping: int = 0

@@ -198,6 +198,7 @@ def add_proof(total: Proof, part: Proof) -> None:
         total.domain_outages[outage] = total.domain_outages.get(outage, 0) + routes
     total.reaching += part.reaching
     total.scenario_descriptions |= part.scenario_descriptions
+    total.specifications_without_failures |= part.specifications_without_failures
     total.tolerated |= part.tolerated
     total.slowest_ms = max(total.slowest_ms, part.slowest_ms)
     add_credits(total.credits, part.credits)

@@ -115,9 +115,9 @@ def _claims(report: Report, *, with_provisos: bool) -> Iterator[str]:
         yield f"routes with a latency budget take at most {proof.slowest_ms:,.15g} ms"
     if proof.specifications and holds(verdict, Property.SPECIFICATIONS):
         claim = counted(proof.specifications, "specification holds", "specifications hold")
-        if proof.with_promise and _has_routed_pairs(report):
-            # A routed specification is not checked after the tolerated failures that have no scenario.
-            claim += " in the declared scenarios" if proof.with_colours else " in normal operation"
+        if proof.specifications_without_failures:
+            scenarios = " and the declared scenarios" if any(proof.specifications_without_failures) else ""
+            claim += f" in normal operation{scenarios} (specifications omit tolerated failures)"
         yield claim
     if verdict.coverage.covered and holds(verdict, Property.LINKS):
         yield links_claim(verdict.coverage)

@@ -21,6 +21,7 @@ from momlint.analysers.bridged.requirement_keys import skipped_keys
 from momlint.analysers.bridged.unanswered import unanswered
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
+from momlint.analysers.scopes import specifications_without_failures
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.clock import with_timer_paused
 from momlint.base.errors import ReplayError
@@ -558,6 +559,7 @@ class _BridgedAnalysis:
                 decided_twice=confirmed,
                 unconfirmed=tuple(self.outcomes.queries.left_out if self.outcomes is not None else ()),
                 specifications=self._specifications,
+                specifications_without_failures=specifications_without_failures(topology),
                 bridged=int(bool(topology.links)),
                 with_subscriptions=int(has_subscriptions),
                 with_delivery=int(has_subscriptions or bool(topology.links and self.required_routes)),

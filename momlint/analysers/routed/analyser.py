@@ -19,7 +19,7 @@ from momlint.analysers.interface import Analysis, FleetServices, Outcome, Reques
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
-from momlint.analysers.scopes import tolerated_loss
+from momlint.analysers.scopes import specifications_without_failures, tolerated_loss
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
@@ -328,6 +328,7 @@ class RoutedAnalysis:
                 refuted=context.refuted_pairs if context.is_whole("links") else 0,
                 specifications=ask.specifications,
                 false_specifications=ask.false_specifications,
+                specifications_without_failures=specifications_without_failures(topology),
                 healing=int(checked and context.assumed == "heal"),
                 keeping=int(checked and context.assumed == "keep"),
                 bounds=bounds,

@@ -10,7 +10,7 @@ from momlint.analysers.temporal.parse import Logic, parse
 from momlint.analysers.temporal.resolve import Resolved, resolve
 from momlint.analysers.temporal.result import SpecError
 from momlint.analysers.temporal.syntax import FormulaError
-from momlint.analysers.temporal.vocabulary import SpecVocabulary, names_of
+from momlint.analysers.temporal.vocabulary import SpecVocabulary, names_of, with_normal_operation
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
@@ -61,7 +61,7 @@ def can_check(topology: Topology) -> bool:
 def unreadable(topology: Topology) -> Iterator[Draft]:
     """Yield one finding per specification with a syntax error or an unknown name, located at the error."""
     # If a section is unreadable, names may be missing, so check only the syntax.
-    names = names_of(topology) if topology.incomplete.isdisjoint(_NAMES) else None
+    names = names_of(with_normal_operation(topology)) if topology.incomplete.isdisjoint(_NAMES) else None
     for spec in topology.specs:
         error = spec_error(names, spec.text, spec.logic)
         if error is not None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import functools
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, cast
+from typing import Literal, NamedTuple, TypeAlias, cast
 
 from momlint.analysers.temporal.ends import FailoverClients, ends_of
 from momlint.analysers.temporal.formula import (
@@ -31,11 +31,9 @@ from momlint.analysers.temporal.formula import (
     VariableIn,
 )
 from momlint.analysers.temporal.syntax import Binary, ConstantNode, FormulaError, NameNode, Node, SetNode, Unary
+from momlint.analysers.temporal.vocabulary import NORMAL, SpecVocabulary
 from momlint.base.phrasing import phrase
 from momlint.model.topology.validation.nearest import did_you_mean
-
-if TYPE_CHECKING:
-    from momlint.analysers.temporal.vocabulary import SpecVocabulary
 
 #: The model that a formula refers to: a message's path (overlay) or client failover (takeover).
 ModelName: TypeAlias = Literal["overlay", "takeover"]
@@ -286,8 +284,6 @@ class _Resolver:
             self.walks = self.walks or node
             return _Variable("broker", node.text)
         if node.text in ("colour", "topic"):
-            if node.text == "colour" and not self.colours:
-                raise _error(node, phrase("spec-without-colours"))
             if node.text == "topic" and "topic" not in self.variables():
                 raise _error(node, phrase("spec-without-topics"))
             self.walks = self.walks or node
@@ -317,7 +313,9 @@ class _Resolver:
                 if not right.node.text:
                     raise _error(right.node, phrase("empty-spec-filter"))
                 return TopicMatches(right.node.text)
-            table = tuple({"broker": self.brokers, "colour": self.colours}.get(left.kind) or self.topics)
+            if left.kind == "colour":
+                return self.in_colour(right.node)
+            table = tuple(self.brokers if left.kind == "broker" else self.topics)
             return VariableIn(left.name, frozenset({self.value(left.kind, right.node, table)}))
         if left.kind != right.kind:
             raise _error(node, phrase("kinds-compared", kind=left.kind, other_kind=right.kind))
@@ -326,6 +324,15 @@ class _Resolver:
         if isinstance(left, _Variable) and isinstance(right, _Variable):
             return TruthValue(value=True) if left == right else Same(left.name, right.name)
         raise _error(node, phrase("mixed-topic-models"))
+
+    def in_colour(self, node: NameNode) -> Formula:
+        """Return the condition that `colour` has a value."""
+        intact = self.names.intact
+        if node.text == NORMAL and (NORMAL not in self.colours or self.colours[NORMAL] in intact):
+            return VariableIn("colour", intact) if self.colours else TruthValue(value=True)
+        if not self.colours:
+            raise _error(node, phrase("spec-without-colours"))
+        return VariableIn("colour", frozenset({self.value("colour", node, tuple(self.colours))}))
 
     def value(self, kind: Kind, node: NameNode, table: Sequence[str]) -> int:
         """Return the id of a broker, colour or topic. `table` lists the valid names."""

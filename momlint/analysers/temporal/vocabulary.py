@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
+from momlint.model.topology.resolved import Colour, Topology
 from momlint.model.topology.takeover import Role, Takeovers, targets_of
 
-if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Topology
+#: In a formula, this value of `colour` means normal operation, unless a declared colour has that name.
+NORMAL = "normal"
 
 
 class TopicEnds(NamedTuple):
@@ -23,10 +24,10 @@ class TopicEnds(NamedTuple):
 class SpecVocabulary:
     """The names in one topology, indexed by id.
 
-    `colours` is empty if none are declared, and formulas then cannot use `colour`. `takeover` maps a broker to its
-    failover targets in order of preference. `addresses` holds each broker's address or None. In a `bridged` topology,
-    formulas compare `topic` with filters, and have neither `dest` nor a failover model. They cannot name the brokers in
-    `internal`, which only model a step inside another broker.
+    `colours` is empty if none are declared, and `intact` has those in which nothing fails. `takeover` maps a broker to
+    its failover targets in order of preference. `addresses` holds each broker's address or None. In a `bridged`
+    topology, formulas compare `topic` with filters, and have neither `dest` nor a failover model. They cannot name the
+    brokers in `internal`, which only model a step inside another broker.
     """
 
     brokers: tuple[str, ...]
@@ -37,14 +38,33 @@ class SpecVocabulary:
     title: str = ""
     bridged: bool = False
     internal: frozenset[int] = frozenset()
+    intact: frozenset[int] = frozenset()
 
     def adopter(self, broker: int, role: Role) -> int:
         """Return the first other broker that takes over a role from a broker, or the broker itself if there is none."""
         return next((other for other in targets_of(self.takeover, broker, role) if other != broker), broker)
 
 
+def with_normal_operation(topology: Topology) -> Topology:
+    """Return a topology whose colours are the states that its specifications cover.
+
+    If something fails in every declared colour, this appends one for normal operation.
+    """
+    if not topology.colours_declared or _intact_colours(topology):
+        return topology
+    name, taken = NORMAL, {colour.name for colour in topology.colours}
+    while name in taken:
+        name += "-operation"
+    return replace(topology, colours=[*topology.colours, Colour(name, topology.place)])
+
+
+def _intact_colours(topology: Topology) -> frozenset[int]:
+    colours = topology.colours if topology.colours_declared else ()
+    return frozenset(number for number, colour in enumerate(colours) if not (colour.has_failures or colour.incomplete))
+
+
 def names_of(topology: Topology) -> SpecVocabulary:
-    """Collect the names in a topology."""
+    """Collect the names in a topology. To read its specifications, pass it through `with_normal_operation` first."""
     return SpecVocabulary(
         brokers=tuple(broker.id for broker in topology.brokers),
         colours=tuple(colour.name for colour in topology.colours) if topology.colours_declared else (),
@@ -57,4 +77,5 @@ def names_of(topology: Topology) -> SpecVocabulary:
         title=topology.name,
         bridged=topology.protocol == "relay",
         internal=frozenset(number for number, broker in enumerate(topology.brokers) if broker.part_of is not None),
+        intact=_intact_colours(topology),
     )

@@ -76,7 +76,7 @@ def test_a_violation_shows_the_colour_and_the_path() -> None:
 
 
 @pytest.mark.parametrize(
-    "formula", ["AF loc = dest", "EF loc = nowhere", "colour = normal", 'topic = ""', "publisherhub.pub_brohub", "EF ("]
+    "formula", ["AF loc = dest", "EF loc = nowhere", "colour = amber", 'topic = ""', "publisherhub.pub_brohub", "EF ("]
 )
 def test_invalid_formulas_are_input_errors(formula: str) -> None:
     assert codes(checked(with_spec(PLANT, formula))) == {"MOM102": 1}
@@ -219,3 +219,30 @@ def test_a_wildcard_of_another_protocol_proves_nothing() -> None:
     report = checked(with_spec(PLANT, 'src = plant & topic = "alarm.>" -> AG loc != cloud'))
     assert codes(report)["MOM806"] == 1
     assert "Incomplete" in verdict_text(report)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("colours", "formula", "holds"),
+    [
+        ("{amber: [hub]}", "src = plant -> AG loc != hub", False),
+        ("{amber: [hub]}", "src = plant & colour = normal -> AG loc != hub", False),
+        ("{amber: [hub]}", "src = plant & colour != normal -> AG loc != hub", True),
+        ("{amber: [hub], green: []}", "src = plant & colour != normal -> AG loc != hub", True),
+        ("{amber: [hub], green: []}", "src = plant & colour = normal -> AG loc != hub", False),
+        ("{normal: [hub]}", "src = plant & colour = normal -> AG loc != hub", True),
+        ("{normal: [hub]}", "src = plant & colour = normal-operation -> AG loc != hub", False),
+        ("{}", "src = plant & colour = normal -> AG loc != hub", False),
+    ],
+)
+def test_a_specification_covers_normal_operation_and_can_name_it(colours: str, formula: str, holds: bool) -> None:
+    found = codes(checked(with_spec(f"{PLANT}failures: {{colours: {colours}}}\n", formula)))
+    assert (found["MOM102"], found["MOM701"]) == (0, int(not holds))
+
+
+def test_the_export_of_a_specification_has_normal_operation(tmp_path: Path) -> None:
+    path = tmp_path / "topology.yaml"
+    path.write_text(with_spec(PLANT + "failures: {colours: {amber: [hub]}}\n", "colour = normal -> AG loc != standby"))
+    model = render_smv(export_of(path))
+    assert "colour : {amber, normal}" in model
+    assert "colour = normal" in model.partition("CTLSPEC")[2]

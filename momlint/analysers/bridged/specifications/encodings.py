@@ -27,6 +27,7 @@ from momlint.analysers.bridged.specifications.paths import CopyStates, filters_i
 from momlint.analysers.temporal.formula import Atom, BrokerUp, TruthValue, VariableIn, fold
 from momlint.analysers.temporal.smv_constants import Constants, comment, constants
 from momlint.analysers.temporal.smv_writer import FormulaWriter
+from momlint.analysers.temporal.vocabulary import NORMAL
 from momlint.base.rendering import template
 from momlint.findings.masking import mask
 from momlint.model.facts.choices import Choice
@@ -74,7 +75,6 @@ def render_smv(export: Export, specs: Sequence[int] | None = None) -> str:
         text: f"matches_{number}" for number, text in enumerate(filters_in(formula for _, formula in model.formulas), 1)
     }
     writer = FormulaWriter(Constants(brokers, colours, ()), (), filters=filters)
-    # `Export` may add normal operation for the built-in properties, but specifications cover only declared colours.
     worlds = [(colour, export.demand(SPECIFICATIONS)) for colour in range(len(model.scenarios))]
     chosen = range(len(model.formulas)) if specs is None else specs
     common = _common(export)
@@ -127,7 +127,7 @@ def _common(export: Export) -> dict[str, Any]:
     identities = {name: number for number, name in enumerate(dict.fromkeys(filter(None, relay.identity)))}
     return {
         "title": _shown(relay.topology.name),
-        "has_colours": len(export.scenarios) > 1 or bool(export.model.names.colours),
+        "has_colours": bool(export.model.names.colours),
         "has_demand": export.has_demand,
         "counters": range(relay.counters if relay.most_hops else 0),
         "most_hops": relay.most_hops,
@@ -222,7 +222,7 @@ def _matching(export: Export, text: str) -> Table:
 def _texts(export: Export) -> dict[str, list[str]]:
     """Return the names of the brokers, colours and topics, in a form that is safe in a comment."""
     relay = export.relay
-    colours = [scenario.colour.name if scenario.colour else "no failure" for scenario in export.scenarios]
+    colours = export.model.names.colours or (NORMAL,)
     topics = ["a topic that has grown without limit", *map(relay.language.text, export.tokens[1:])]
     return {"node": [*map(_shown, relay.names)], "colour": [*map(_shown, colours)], "name": [*map(_shown, topics)]}
 

@@ -93,9 +93,7 @@ class Export:
 
     def __init__(self, model: PathModel, *, built_in: bool = True) -> None:
         self.model, self.relay = model, model.relay
-        self.scenarios = [*model.scenarios]
-        if built_in and all(scenario.failed for scenario in self.scenarios):
-            self.scenarios.append(Scenario(self.relay, ()))
+        self.scenarios = model.scenarios
         self.has_demand = any(arc.demand_hops is not None for arc in self.relay.arcs)
         self.names: dict[Tokens, int] = {(): TOO_LONG}
         self.messages: dict[PublishedMessage, SpecMessage] = {}

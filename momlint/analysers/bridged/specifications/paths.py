@@ -44,7 +44,7 @@ from momlint.analysers.temporal.formula import (
 )
 from momlint.analysers.temporal.reading import read_spec
 from momlint.analysers.temporal.result import SpecError
-from momlint.analysers.temporal.vocabulary import names_of
+from momlint.analysers.temporal.vocabulary import names_of, with_normal_operation
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -92,14 +92,16 @@ class PathModel:
 
     def __init__(self, relay: Relay) -> None:
         topology = relay.topology
-        self.names = names_of(topology)
+        self.names = names_of(with_normal_operation(topology))
         valid = valid_specs(topology)
         adds_dollars = topology.syntax == "mqtt" and not relay.language.dollars
         adds_dollars &= any(_names_dollar_topic(formula) for _, formula in valid)
         self.relay = relay_of(topology, dollars=True) if adds_dollars else relay
         self.sets = TopicSets(self.relay.language)
         colours = topology.colours if topology.colours_declared else ()
-        self.scenarios = [scenario_in(self.relay, colour) for colour in colours] or [Scenario(self.relay, ())]
+        self.scenarios = [scenario_in(self.relay, colour) for colour in colours]
+        if not colours or len(colours) < len(self.names.colours):
+            self.scenarios.append(Scenario(self.relay, ()))
         #: The valid specifications, each with its formula.
         self.formulas: list[tuple[Spec, Formula]] = []
         for spec, formula in valid:
@@ -260,7 +262,7 @@ class CopyStates:
 
 def valid_specs(topology: Topology) -> list[tuple[Spec, Formula]]:
     """Return the specifications that can be read, each with its formula."""
-    names = names_of(topology)
+    names = names_of(with_normal_operation(topology))
     read = [(spec, read_spec(names, spec.text, spec.logic)) for spec in topology.specs]
     return [(spec, result.formula) for spec, result in read if not isinstance(result, SpecError)]
 
