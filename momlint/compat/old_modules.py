@@ -114,6 +114,7 @@ MOVED_MODULES = {
     "momlint.estate": "momlint.topology",
     "momlint.exchange": "momlint.cli.exchange",
     "momlint.fixing": "momlint.tools.fixing",
+    "momlint.fixing.verification": "momlint.tools.fixing.acceptance",
     "momlint.fixing.writers.bridges": "momlint.products.mqtt.bridge_writer",
     "momlint.fixing.writers.form": "momlint.source.writer",
     "momlint.fleet": "momlint.workers",

@@ -7,27 +7,25 @@ on the size of the input, so the same input always gives the same answer.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.analysers.interface import FleetServices
 from momlint.analysers.stopping import size_of
-from momlint.base.errors import UsageError
 from momlint.base.faults import FaultTrait, fault_of, traits_in
 from momlint.base.phrasing import fields_of, phrase, reason_of
-from momlint.base.steps import steps_so_far
-from momlint.findings import Finding, Related, Severity
+from momlint.findings import Finding, Related
 from momlint.lint.moving import moved
 from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
-from momlint.lint.topology_passes import check_variant
+from momlint.lint.trials.budget import Budget
+from momlint.lint.trials.comparison import UNDELIVERED, Route, routes_of, undelivered_routes
+from momlint.lint.trials.outcome import Outcome
+from momlint.lint.trials.running import Trials, trial_options, unit_of
 from momlint.model.topology.load import section_place
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
-from momlint.readers.inputs.model import ReadTimeout
 from momlint.readers.inputs.overview import real_location
-from momlint.readers.inputs.reopening import open_edited
 from momlint.readers.products.registry import PRODUCTS
 
 if TYPE_CHECKING:
@@ -35,7 +33,6 @@ if TYPE_CHECKING:
     from momlint.lint.results import FileResult
     from momlint.readers.inputs.opened import Opened
 
-UNDELIVERED: Final = "MOM803"
 #: The trials of one input read at most this many characters in all.
 _MAX_CHARACTERS = 1_500_000
 #: A generated text, such as a template for one host, counts as this many characters, because each trial renders it.
@@ -48,8 +45,10 @@ _MAX_SIZE, _MAX_GENERATED_TEXTS = 750_000, 1_200
 _MAX_ELEMENTS = 2_000
 #: An input that is searched is allowed at least this many trials. The first trial checks it without an edit.
 _MIN_TRIALS = 3
-#: After `_MIN_TRIALS`, no trial starts once the earlier trials have spent this many steps on searching for causes.
-_MAX_STEPS = 1_000_000
+#: After `_MIN_TRIALS`, no trial starts once the earlier trials have taken this many steps.
+_MAX_STEPS = 5_000_000
+#: The check of a trial may take this many times the usual steps, because it also explains the undelivered messages.
+_EFFORT = 10
 #: The maximum number of trials for one input, and for one group of equally small edits.
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
@@ -65,20 +64,14 @@ _REQUIREMENTS: Final = (
     "scenarios",
     "specs",
 )
-#: The key of an undelivered route, and the name of its failure scenario.
-Route: TypeAlias = tuple[object, str | None]
 
 
 class EditedInput:
-    """The input after an edit. Most edits deliver nothing, so the whole check runs only on demand.
+    """The input after an edit. Most edits deliver nothing, so the whole check runs only on demand."""
 
-    `checked` is the result of that check, if the caller has it.
-    """
-
-    def __init__(self, opened: Opened, options: Options, checked: FileResult | None = None) -> None:
+    def __init__(self, opened: Opened, trials: Trials) -> None:
         self.opened = opened
-        self._options = options
-        self._checked = checked
+        self._trials = trials
         #: The undelivered routes of each failure scenario, or None if the check of delivery is undecided.
         self._undelivered_in: dict[str | None, frozenset[Route] | None] = {}
 
@@ -90,36 +83,21 @@ class EditedInput:
         """
         _, colour = route
         if colour not in self._undelivered_in:
-            options = self._options if keys is None else replace(self._options, only_keys=keys)
-            result = check_variant(self.opened, options, FleetServices(), () if colour is None else (colour,))
-            self._undelivered_in[colour] = None if result.summary.undecided else _undelivered(result.findings)
+            options = None if keys is None else replace(self._trials.options, only_keys=keys)
+            scenarios = () if colour is None else (colour,)
+            outcome = self._trials.check(self.opened, options=options, only_delivery=scenarios)
+            self._undelivered_in[colour] = None
+            if outcome is not None and not outcome.result.summary.undecided:
+                self._undelivered_in[colour] = undelivered_routes(outcome.result.findings)
         undelivered = self._undelivered_in[colour]
-        return undelivered is not None and route not in undelivered and route not in self.undelivered
+        if undelivered is None or route in undelivered or self.outcome is None:
+            return False
+        return route not in undelivered_routes(self.outcome.result.findings)
 
     @cached_property
-    def _result(self) -> FileResult:
-        return self._checked or check_variant(self.opened, self._options, FleetServices())
-
-    @property
-    def exempt_routes(self) -> int:
-        """Count the routes that failure scenarios exempt from delivery."""
-        return self._result.proof.exempt_routes
-
-    @cached_property
-    def undelivered(self) -> frozenset[Route]:
-        """Return the undelivered routes."""
-        return _undelivered(self._result.findings)
-
-    @cached_property
-    def faults(self) -> Counter[tuple[str, Line]]:
-        """Count the other faults by code and line."""
-        return Counter(
-            (finding.code, (finding.stable_location[0], finding.stable_location[1].start.line))
-            for finding in self._result.findings
-            if finding.code != UNDELIVERED
-            and FaultTrait.AFTER_DELIVERY not in fault_of(finding.phrase).traits
-            and (finding.severity is not Severity.NOTE or finding.code.startswith(_BREAKING))
-        )
+    def outcome(self) -> Outcome | None:
+        """Return the whole check, or None if it reaches its limit."""
+        return self._trials.check(self.opened)
 
     @cached_property
     def brokers(self) -> set[str]:
@@ -168,23 +146,13 @@ class CorrectionSearchResult(NamedTuple):
 class Corrector:
     """Searches one input for corrections. All searches share their trials. `effort` multiplies their budget.
 
-    `more_texts` has the lines of further files that an edit may change, such as an ACL. `checked` is the result of
-    the input without an edit, which spares a topology file a second check.
+    `more_texts` has the lines of further files that an edit may change, such as an ACL.
     """
 
     def __init__(
-        self,
-        opened: Opened,
-        options: Options,
-        *,
-        effort: int = 1,
-        more_texts: Mapping[str, Sequence[str]] = {},
-        checked: FileResult | None = None,
+        self, opened: Opened, options: Options, *, effort: int = 1, more_texts: Mapping[str, Sequence[str]] = {}
     ) -> None:
         self._opened = opened
-        # A disabled rule must not make an edit look safe.
-        self._options = replace(options, engine="graph", select=(), ignore=(), per_file_ignores={}, sections=())
-        self._options = replace(self._options, certificate_folder=None)
         texts = {source.file: source.lines for loaded in opened.topologies for source in loaded.sources}
         if opened.description is not None:
             texts |= {source.file: source.lines for source in opened.description.sources}
@@ -193,22 +161,22 @@ class Corrector:
         size = sum(len(line) + 1 for lines in self._texts.values() for line in lines)
         size_per_text = _CHARACTERS_PER_GENERATED_TEXT + min(size, _CHARACTERS_PER_GENERATED_TEXT)
         affordable = effort * _MAX_CHARACTERS // (size + len(opened.origins) * size_per_text + 1)
-        #: Whether a trial without an edit would only repeat the check.
-        self._is_topology_file = opened.deployment is None and not opened.origins
-        if self._is_topology_file:
+        is_topology_file = opened.deployment is None and not opened.origins
+        if is_topology_file:
             elements = sum(size_of(loaded.topology) for loaded in opened.topologies if loaded.topology is not None)
             affordable = min(affordable, effort * _MAX_ELEMENTS // (elements + 1))
         # Each trial would start Helm or Kustomize again.
         is_searched = not opened.is_rendered and size <= _MAX_SIZE and len(opened.origins) <= _MAX_GENERATED_TEXTS
         self._limit = min(_MAX_TRIALS, max(_MIN_TRIALS, affordable)) if is_searched else 0
-        self._trials: dict[NearMiss | None, EditedInput | None] = {}
-        self._last_step = steps_so_far() + effort * _MAX_STEPS
-        #: The corrections of an earlier finding, if they leave no route undelivered.
-        self._complete: CorrectionSearchResult | None = None
-        if affordable < _MIN_TRIALS or self._is_topology_file:
+        # A disabled rule must not make an edit look safe, and a loop must not end the check of delivery.
+        options = replace(trial_options(options), ignore=(), per_file_ignores={}, is_trial=False)
+        budget = Budget(self._limit, steps=effort * _MAX_STEPS, assured=_MIN_TRIALS)
+        self._trials = Trials(unit_of(opened), options, budget, effort=_EFFORT)
+        self._tried: dict[NearMiss | None, EditedInput | None] = {}
+        if affordable < _MIN_TRIALS or is_topology_file:
             # Reading the input again would take as long as a trial.
-            has_all_findings = self._is_topology_file and not options.select
-            self._trials[None] = EditedInput(opened, self._options, checked if has_all_findings else None)
+            budget.start_trial()
+            self._tried[None] = EditedInput(opened, self._trials)
 
     @cached_property
     def required(self) -> set[Line]:
@@ -243,7 +211,7 @@ class Corrector:
         if line[start.column - 1 : end.column - 1] != old:
             return False  # The text is generated or encoded.
         after = self._trial(edit)
-        return after is not None and after.delivers(next(_routes(finding)))
+        return after is not None and after.delivers(routes_of(finding)[0])
 
     def of_finding(self, finding: Finding) -> CorrectionSearchResult:
         """Return the smallest edits that deliver the message of a MOM803 finding."""
@@ -255,8 +223,6 @@ class Corrector:
             return CorrectionSearchResult()
         if finding.data.get("conditional"):
             return CorrectionSearchResult()  # An edit that removes a choice takes messages from another destination.
-        if self._complete is not None:
-            return self._complete
         reported = [(finding.file, finding.span), *((at.file, at.span) for at in finding.related)]
         places = [real_location(self._opened, *place) for place in reported]
         required_name = fields_of(finding.phrase)["filter"] if finding.reason == "not-arriving-as" else ""
@@ -266,27 +232,22 @@ class Corrector:
             {(file, span.start.line) for file, span in places},
             blamed=(places[0][0], places[0][1].start.line) if _blames_a_setting(finding) else None,
         )
-        route = next(_routes(finding))
+        route = routes_of(finding)[0]
         at_limit = reason_of(fields_of(finding.phrase).get("why", "")) == "hop-limit-reached"
-        is_checked = self._is_topology_file and bool(finding.undelivered)
         keys = None
         if self._limit <= _MIN_TRIALS and finding.concerns:
             keys = frozenset(key for _, _, key in finding.concerns)
-        result = self.search(clues, lambda trial: trial.delivers(route, keys), at_limit=at_limit, is_checked=is_checked)
-        if self._is_topology_file and result.corrections and not any(_cost(result.corrections[0])):
-            self._complete = result
-        return result
+        return self.search(clues, lambda trial: trial.delivers(route, keys), at_limit=at_limit)
 
     def search(
-        self, clues: Clues, delivers: Callable[[EditedInput], bool], *, at_limit: bool = False, is_checked: bool = False
+        self, clues: Clues, delivers: Callable[[EditedInput], bool], *, at_limit: bool = False
     ) -> CorrectionSearchResult:
         """Return the smallest edits after which `delivers` holds. An edit that adds a fault is the last resort.
 
         `at_limit` is True if a hop limit stops the message. Only a misspelling is a smaller cause than that.
-        `is_checked` is True if `delivers` is known to fail without an edit.
         """
         before = self._trial(None) if self._limit > 1 else None
-        if before is None or (not is_checked and delivers(before)):
+        if before is None or delivers(before):
             return CorrectionSearchResult()
         harmful = CorrectionSearchResult()
         for group in self.near_misses.ranked(clues):
@@ -294,7 +255,7 @@ class Corrector:
             corrections = [*self._corrections(edits[:_MAX_IN_GROUP], before, delivers)]
             best = min(map(_cost, corrections), default=None)
             smallest = [correction for correction in corrections if _cost(correction) == best]
-            answer = CorrectionSearchResult(smallest, all(edit in self._trials for edit in edits))
+            answer = CorrectionSearchResult(smallest, all(edit in self._tried for edit in edits))
             if smallest and not smallest[0].causes:
                 return answer
             if not harmful.corrections:
@@ -305,7 +266,7 @@ class Corrector:
         self, edits: Sequence[NearMiss], before: EditedInput, delivers: Callable[[EditedInput], bool]
     ) -> Iterator[Correction]:
         """Yield the edits that deliver. If the budget is too small for all edits, stop at the first without a cost."""
-        is_affordable = len(self._trials.keys() | edits) <= self._limit
+        is_affordable = len(set(edits) - self._tried.keys()) <= self._trials.budget.trials
         for edit in edits:
             if correction := self._verified(edit, before, delivers):
                 yield correction
@@ -320,56 +281,47 @@ class Corrector:
         If the edit has side effects, its `wider` variant takes its place.
         """
         after = self._trial(edit)
-        if after is None or not after.brokers >= before.brokers or not delivers(after):
+        if after is None or not after.brokers >= before.brokers or not delivers(after) or after.outcome is None:
             return None
         wider = self._verified(edit.wider, before, delivers) if edit.wider else None
         if wider and wider.causes:
             wider = None
+        outcome, added = after.outcome, list[Finding]()
+        loses_more = False
         # An edit that leaves no fault needs no comparison, which saves a whole check of the unedited input.
-        causes = tuple(sorted({code for code, _ in after.faults - before.faults})) if after.faults else ()
-        loses_more = bool(after.undelivered) and not after.undelivered <= before.undelivered
-        loses_more = loses_more or (after.exempt_routes > 0 and after.exempt_routes > before.exempt_routes)
+        if outcome.faults or outcome.exempt_routes:
+            if before.outcome is None:
+                return None
+            added = outcome.compared_with(before.outcome).added
+            loses_more = bool(undelivered_routes(added)) or outcome.exempt_routes > before.outcome.exempt_routes
+        causes = tuple(sorted({finding.code for finding in added if not _follows_delivery(finding)}))
         if loses_more or any(code.startswith(_BREAKING) for code in causes):
             return wider
         if causes and wider:
             return wider
         edit = edit._replace(wider=wider.edit if wider else None)
         replaces_name = edit.kind == "spelling" and not self.near_misses.is_stray(*edit.replacements[0][1:])
-        return Correction(edit, causes, len(after.undelivered), edit.line in self.required, replaces_name)
+        remaining = len(undelivered_routes(outcome.faults))
+        return Correction(edit, causes, remaining, edit.line in self.required, replaces_name)
 
     def _trial(self, edit: NearMiss | None) -> EditedInput | None:
         """Read the input after an edit. Return None if it cannot be read, or the trials are used up."""
-        if steps_so_far() > self._last_step:
-            self._limit = min(self._limit, _MIN_TRIALS)
-        if edit not in self._trials and len(self._trials) < self._limit:
+        if edit not in self._tried and not self._trials.budget.is_spent:
             texts = {**self._texts, edit.file: edit.applied(self._texts[edit.file])} if edit else self._texts
             contents = {file: "\n".join(lines).encode(errors="replace") for file, lines in texts.items()}
-            unit = self._opened.deployment or self._opened.source.file
-            try:
-                opened = open_edited(unit, self._options.workspace(contents))
-            except (OSError, UsageError):
-                self._trials[edit] = None  # The edit changed the name of a file or deployment.
-            except ReadTimeout:
-                self._limit = 0  # The other trials would take as long.
-            else:
-                self._trials[edit] = EditedInput(opened, self._options)
-        return self._trials.get(edit)
+            opened = self._trials.read(contents)
+            self._tried[edit] = None if opened is None else EditedInput(opened, self._trials)
+        return self._tried.get(edit)
+
+
+def _follows_delivery(finding: Finding) -> bool:
+    """Return whether only a delivered message can show a fault, so that the edit has revealed it and not caused it."""
+    return FaultTrait.AFTER_DELIVERY in fault_of(finding.phrase).traits
 
 
 def _blames_a_setting(finding: Finding) -> bool:
     """Return whether the check has moved a finding from its requirement to the setting that it suspects."""
     return finding.anchor is not None and FaultTrait.SUSPECTS_SETTING in traits_in(finding.phrase)
-
-
-def _undelivered(findings: Sequence[Finding]) -> frozenset[Route]:
-    return frozenset(route for finding in findings if finding.code == UNDELIVERED for route in _routes(finding))
-
-
-def _routes(finding: Finding) -> Iterator[Route]:
-    """Yield a key for each route that a finding reports, starting with the route that its message names."""
-    colour = finding.data.get("colour")
-    for route in finding.undelivered or [(finding.reason, *finding.data.items())]:
-        yield route, None if colour is None else str(colour)
 
 
 def _cost(correction: Correction) -> tuple[bool, bool, int]:
@@ -378,7 +330,7 @@ def _cost(correction: Correction) -> tuple[bool, bool, int]:
 
 def lead_to_corrections(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
     """Move each MOM803 finding to the smallest edit that delivers its message. Its location becomes its anchor."""
-    corrector = Corrector(opened, options, checked=replace(result, findings=[*result.findings]))
+    corrector = Corrector(opened, options)
     for index, finding in enumerate(result.findings):
         if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
             continue

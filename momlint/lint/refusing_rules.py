@@ -12,9 +12,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import fields_of, phrase
-from momlint.lint.corrections import UNDELIVERED, Corrector
+from momlint.lint.corrections import Corrector
 from momlint.lint.moving import at_cause
 from momlint.lint.near_misses import NearMiss, Replacement
+from momlint.lint.trials.comparison import UNDELIVERED
 from momlint.readers.inputs.overview import real_location
 
 if TYPE_CHECKING:

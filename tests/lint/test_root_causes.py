@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import momlint
-from momlint.lint.causes import trials
+from momlint.lint.causes import replays
 from momlint.report import render
 from momlint.source.patching import Patches
 from tests.support.repositories import write
@@ -282,14 +282,14 @@ def test_a_selection_of_rules_does_not_make_an_edit_look_safe():
 
 def test_a_large_estate_is_read_in_full_only_once_more(monkeypatch):
     sizes = []
-    read = trials.Trials.read
+    read = replays.EditChecks._read
 
-    def recording(self, edits):
-        opened = read(self, edits)
+    def recording(self, trials, edits):
+        opened = read(self, trials, edits)
         sizes.append(len(opened.topologies[0].topology.brokers) if opened else 0)
         return opened
 
-    monkeypatch.setattr(trials.Trials, "read", recording)
+    monkeypatch.setattr(replays.EditChecks, "_read", recording)
     line = break_file(SHOPS.replace("1..3", "001..400"), '"shop-*", "hub-*"', '"shop-*", hub-a')
     assert blocks(momlint.check("topology.yaml")) == [f"topology.yaml:{line}"]
     assert [size for size in sizes if size > 20] == [403]

@@ -8,8 +8,7 @@ import pytest
 from momlint.analysers.routed import query_runner
 from momlint.analysers.solving.limits import STEPS_PER_CALL
 from momlint.analysers.solving.with_z3 import Z3Session
-from momlint.lint import corrections
-from momlint.lint.causes import trials as cause_trials
+from momlint.lint.trials import running
 
 pytestmark = pytest.mark.every_case
 
@@ -164,14 +163,13 @@ def test_the_solver_gets_few_steps_unless_the_counterexample_is_accepted(run, so
 
 @pytest.mark.slow
 def test_one_misspelt_word_in_a_large_file_takes_few_trials(run, monkeypatch):
-    trials, open_edited = [], corrections.open_edited
+    trials, open_edited = [], running.open_edited
 
     def counted_open(*arguments):
         trials.append(arguments)
         return open_edited(*arguments)
 
-    monkeypatch.setattr(corrections, "open_edited", counted_open)
-    monkeypatch.setattr(cause_trials, "open_edited", counted_open)
+    monkeypatch.setattr(running, "open_edited", counted_open)
     text = """\
 momlint: 1
 brokers:

@@ -17,6 +17,7 @@ from momlint.analysers.solving.limits import SEED, GaveUp, SolverLimits
 from momlint.analysers.solving.session import Every, No, Some
 from momlint.analysers.solving.watchdog import before_deadline
 from momlint.base.phrasing import phrase
+from momlint.base.steps import add_steps
 
 if TYPE_CHECKING:
     from momlint.analysers.solving.session import Formula
@@ -185,6 +186,7 @@ class Z3Session:
         return self.symbol(literal)[0] if isinstance(literal, str) else self.symbol(str(literal.part))[2]
 
     def _find(self, assumed: Sequence[Any] = ()) -> Z3Model | None:
+        add_steps(200)  # Its resource limit ends a long call.
         array = (self._z3.Ast * len(assumed))(*assumed)
         handles = self._ctx.ref(), self._solver.solver
         # `Solver.check` looks up the sort of each literal again.

@@ -10,7 +10,7 @@ from momlint.findings.root_causes import RootCause
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.suspects import last_resort, link_advice, stranded_names
 from momlint.lint.causes.symptoms import FAULTS, Fault
-from momlint.lint.causes.trials import Checked, key_of
+from momlint.lint.trials.outcome import Outcome
 
 if TYPE_CHECKING:
     from momlint.lint.causes.symptoms import Estate
@@ -22,16 +22,18 @@ class Repaired(NamedTuple):
     """A relaxation that has passed its replay. `after` is its check of the whole topology, if it has had one."""
 
     relaxation: Relaxation
-    after: Checked | None
+    after: Outcome | None
+    #: The findings that the whole check lacks.
+    removed: frozenset[Finding] = frozenset()
 
     def removes(self, finding: Finding) -> bool:
         """Return whether the whole check lacks a finding."""
-        return self.after is not None and key_of(finding) not in self.after.faults
+        return finding in self.removed
 
 
 def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[Finding]) -> RootCause:
     """Return the cause of the findings that the first repair removes. With several repairs, it accuses no line."""
-    (relaxation, after), *rivals = repairs
+    (relaxation, after, _), *rivals = repairs
     assert after is not None
     stranded = stranded_names(estate, findings)
     advice = _advice(relaxation, relaxation.instruction, after)
@@ -61,7 +63,7 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     return RootCause(None, advice, relaxation.edits, instruction, decision, tuple(suspects), stranded)
 
 
-def _advice(relaxation: Relaxation, instruction: str, after: Checked) -> str:
+def _advice(relaxation: Relaxation, instruction: str, after: Outcome) -> str:
     condition = f"if {relaxation.proviso}, " if relaxation.proviso else ""
     outcome = "every requirement then holds" if after.holds else "that adds no other finding"
     return f"{condition}{instruction}; {outcome}"

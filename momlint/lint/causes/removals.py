@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import joined
 from momlint.findings import Finding, RepairEdit, plainest_first
 from momlint.findings.root_causes import RootCause
-from momlint.lint.causes.trials import Checked, Trials, key_of
+from momlint.lint.causes.replays import EditChecks
+from momlint.lint.trials.comparison import Comparison
+from momlint.lint.trials.outcome import Outcome
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Link, Topology
@@ -23,14 +25,15 @@ _MAX_INSTRUCTIONS = 4
 class Removal:
     """The repairs of some findings, all made together. `after` is None if the budget has allowed no check."""
 
-    def __init__(self, topology: Topology, findings: Sequence[Finding], trials: Trials) -> None:
+    def __init__(self, topology: Topology, findings: Sequence[Finding], checks: EditChecks, before: Outcome) -> None:
         self._topology = topology
         self._repairs = {
             finding: finding.repair.edits for finding in findings if finding.repair and finding.repair.edits
         }
         self._edits = list(dict.fromkeys(edit for edits in self._repairs.values() for edit in edits))
-        self._trials = trials
-        self.after: Checked | None = None
+        self._checks = checks
+        self._before = before
+        self.after: Outcome | None = None
 
     @property
     def is_available(self) -> bool:
@@ -45,13 +48,13 @@ class Removal:
             return True
         if self.after is None:
             links = [_edited(link, self._edits, topology) for link in topology.links]
-            self.after = self._trials.of_topology(replace(topology, links=links))
+            self.after = self._checks.of_topology(replace(topology, links=links))
         return self.after is not None and self.after.is_decided and self._objection() is None
 
     def _objection(self) -> Finding | None:
         """Return a requirement that fails only after the repairs."""
         assert self.after is not None
-        new = [finding for key, finding in self.after.faults.items() if key not in self._trials.before.faults]
+        new = self.after.compared_with(self._before).added
         broken = [finding for finding in new if finding.meaning.affects_verdict and finding.code != "MOM805"]
         return next(iter(plainest_first(finding for finding in broken if not finding.meaning.is_about_repeats)), None)
 
@@ -70,7 +73,8 @@ class Removal:
                 help_ = f"no safe fix was found; to {instructions} would cause {objection.code}: {objection.message}"
                 changed[index] = replace(finding, help=help_)
         if objection is None:
-            gone = [index for index, finding in findings.items() if key_of(finding) not in self.after.faults]
+            removed = set(Comparison(list(findings.values()), self.after.faults).removed)
+            gone = [index for index, finding in findings.items() if finding in removed]
             if len(gone) > 1:
                 cause = RootCause(None, f"{_instructions(self._edits)}; that breaks no requirement")
                 changed |= {index: replace(changed.get(index, findings[index]), root_cause=cause) for index in gone}

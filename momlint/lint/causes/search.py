@@ -13,11 +13,12 @@ from momlint.lint.causes.relaxations import restored
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.relaxations.listing import relaxations_for
 from momlint.lint.causes.removals import Removal
+from momlint.lint.causes.replays import EditChecks, Replay
 from momlint.lint.causes.suspects import add_suspects
 from momlint.lint.causes.symptoms import FAULTS, Estate, Symptoms, is_about_input
-from momlint.lint.causes.trials import Replay, Trials, key_of
-from momlint.lint.corrections import UNDELIVERED, Correction, Corrector, at_correction
+from momlint.lint.corrections import Correction, Corrector, at_correction
 from momlint.lint.selection import FindingFilter
+from momlint.lint.trials.comparison import UNDELIVERED, Comparison
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
@@ -65,7 +66,7 @@ class _Search:
     def __init__(self, estate: Estate, opened: Opened, options: Options, result: FileResult) -> None:
         self._estate, self._former = estate, options.former
         self._corrector = Corrector(opened, options)
-        self._trials = Trials(estate, opened, options, result)
+        self._checks = EditChecks(estate, opened, options, result)
         #: The repairs that the latest findings carry themselves.
         self.removal: Removal | None = None
         self._has_suppressions = bool(result.suppressions)
@@ -79,13 +80,15 @@ class _Search:
         symptoms = Symptoms(self._estate, findings)
         undone = restored.relaxations(symptoms, self._former, self._corrector.required) if self._former else []
         # One error of input is at its own line, and a large estate answers before any check.
-        is_searched = bool(symptoms.samples) or (len(findings) > 1 and self._trials.is_small)
+        is_searched = bool(symptoms.samples) or (len(findings) > 1 and self._checks.is_small)
         if len(undone) == 1 and (repair := self._verified(undone[0], findings)):
             return [repair]
-        self.removal = Removal(self._estate.topology, findings, self._trials)
-        if self._trials.is_exhausted or not (undone or is_searched):
+        if (before := self._checks.before) is None:
             return []
-        replay = Replay(self._trials, symptoms)
+        self.removal = Removal(self._estate.topology, findings, self._checks, before)
+        if self._checks.is_exhausted or not (undone or is_searched):
+            return []
+        replay = Replay(self._checks, before, symptoms)
         relaxations = [*undone, *(relaxations_for(symptoms, findings, self._corrector) if is_searched else ())]
         likely = [relaxation for relaxation in relaxations if relaxation.tier is not Tier.GUESS]
         partial: list[tuple[int, Relaxation]] = []
@@ -115,16 +118,16 @@ class _Search:
             for relaxation in passing:
                 if repair := self._verified(relaxation, findings):
                     return [repair, *self._rivals(repair, passing, findings)]
-                if not self._trials.may_check:
+                if not self._checks.may_check:
                     return []
-                if (refused := self._trials.in_full(relaxation.edits)) is not None:
+                if (refused := self._checks.in_full(relaxation.edits)) is not None:
                     replay.learn(refused)
         return []
 
     def at_correction(self, finding: Finding, repairs: Sequence[Repaired]) -> Finding:
         """Move an undelivered message to a misspelt word or to swapped ends, as `momlint.lint.corrections` would."""
         corrections = []
-        for relaxation, after in repairs:
+        for relaxation, after, _ in repairs:
             if (miss := relaxation.correction) is not None and after is not None:
                 _, old, new = miss.replacements[0]
                 is_in_use = miss.kind == "spelling" and not self._corrector.near_misses.is_stray(old, new)
@@ -140,11 +143,11 @@ class _Search:
         self._passed = None
         rivals = 0
         for relaxation in tier:
-            can_be_confirmed = self._passed is not None or self._trials.may_check
-            if self._trials.is_exhausted or rivals == _MAX_RIVALS or not can_be_confirmed:
+            can_be_confirmed = self._passed is not None or self._checks.may_check
+            if self._checks.is_exhausted or rivals == _MAX_RIVALS or not can_be_confirmed:
                 return
             if self._passed is not None:
-                if not self._trials.has_spare_work:
+                if not self._checks.has_spare_work:
                     return
                 if relaxation.line == self._passed.line or relaxation.rating < _RIVAL_SHARE * self._passed.rating:
                     continue
@@ -162,25 +165,24 @@ class _Search:
         rivals: dict[object, Repaired] = {}
         for relaxation in passing:
             if relaxation.line not in rivals:
-                checked = self._trials.in_full(relaxation.edits)
+                checked = self._checks.in_full(relaxation.edits)
                 if checked is None:
                     rivals[relaxation.line] = Repaired(relaxation, None)
-                elif self._verified(relaxation, findings):
-                    rivals[relaxation.line] = Repaired(relaxation, checked)
+                elif rival := self._verified(relaxation, findings):
+                    rivals[relaxation.line] = rival
         return list(rivals.values())
 
     def _verified(self, relaxation: Relaxation, findings: Sequence[Finding]) -> Repaired | None:
         """Return a relaxation if a check of the whole topology shows that it removes a finding and breaks nothing."""
-        before, after = self._trials.before, self._trials.in_full(relaxation.edits)
-        if after is None or not after.improves_on(before):
+        before, after = self._checks.before, self._checks.in_full(relaxation.edits)
+        if before is None or after is None or not after.improves_on(before):
             return None
         if relaxation.tier is not Tier.RESTORED and after.routes < before.routes:
             return None
         # An unused filter is easy to remove, so it counts only if nothing else is wrong.
         main = [finding for finding in findings if finding.code in FAULTS or is_about_input(finding)] or findings
-        if all(key_of(finding) in after.faults for finding in main):
-            return None
-        return Repaired(relaxation, after)
+        removed = frozenset(Comparison(findings, after.faults).removed)
+        return None if removed.isdisjoint(main) else Repaired(relaxation, after, removed)
 
 
 def _is_separate(repair: Repaired, findings: Sequence[Finding]) -> bool:

@@ -14,9 +14,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from momlint.base.phrasing import counted
-from momlint.lint.corrections import UNDELIVERED
+from momlint.lint.trials.comparison import UNDELIVERED, key_of
 from momlint.source.patching import Unpatchable
 from momlint.source.writer import UnsupportedEdit
+from momlint.tools.fixing.acceptance import (
+    SINGLE_POINT_OF_FAILURE,
+    UNUSED_SUPPRESSIONS,
+    first_regression,
+    ignored_codes,
+    is_better,
+)
 from momlint.tools.fixing.candidates import BRIDGED_CODES, CandidateFix, candidates
 from momlint.tools.fixing.checker import Snapshot
 from momlint.tools.fixing.correcting import apply_corrections
@@ -26,14 +33,6 @@ from momlint.tools.fixing.repairing import apply_repairs
 from momlint.tools.fixing.shared_entries import folded_candidates
 from momlint.tools.fixing.smallest import MAX_TRIALS, CandidateSetResult, FixSearch, Size
 from momlint.tools.fixing.trials import MAX_PASSES, FixTrials
-from momlint.tools.fixing.verification import (
-    SINGLE_POINT_OF_FAILURE,
-    UNUSED_SUPPRESSIONS,
-    first_regression,
-    identity,
-    ignored_codes,
-    is_better,
-)
 
 #: Larger topologies get fewer trials: the total budget in analysis steps, and the minimum number of trials.
 _WORK, _MIN_TRIALS = 80_000, 24
@@ -72,13 +71,13 @@ class BridgedFixer:
     ) -> None:
         """Add a note for each remaining finding, given why the fixes of `values` and `advised` edits were declined."""
         for finding in state.findings:
-            key = *identity(finding), finding.span.start.line
-            declined = values.get(key) or (None if identity(finding) in self._why else advised.get(key))
+            key = *key_of(finding), finding.span.start.line
+            declined = values.get(key) or (None if key_of(finding) in self._why else advised.get(key))
             if (declined or finding.code in BRIDGED_CODES) and len(self.trials.notes) < _MAX_NOTES:
                 why = "no reliable automatic fix is available"
                 if self.trials.safe:
                     why = "--safe excludes fixes that remove configuration, forward more messages or choose a name"
-                why = declined or self._why.get(identity(finding), why)
+                why = declined or self._why.get(key_of(finding), why)
                 self.trials.notes.append(
                     f"{finding.file}:{finding.span.start.line}: {finding.code} was not fixed: {why}"
                 )
@@ -141,7 +140,7 @@ class BridgedFixer:
         except Unpatchable as reason:
             # Most edits do not apply to a given format, which explains nothing.
             if len(chosen_edits) == 1 and not isinstance(reason, UnsupportedEdit):
-                self._why.setdefault(identity(state.findings[chosen_edits[0].finding]), str(reason))
+                self._why.setdefault(key_of(state.findings[chosen_edits[0].finding]), str(reason))
             return None
 
     def _record_regression(self, state: Snapshot, after: Snapshot, candidate: CandidateFix) -> None:
@@ -149,7 +148,7 @@ class BridgedFixer:
             state.findings, after.findings, ignored_codes(state.findings, after.findings, UNUSED_SUPPRESSIONS)
         )
         if worse is not None:
-            key = identity(state.findings[candidate.finding])
+            key = key_of(state.findings[candidate.finding])
             self._why.setdefault(key, f"the candidate fix would cause {worse.code}: {worse.message}")
 
 

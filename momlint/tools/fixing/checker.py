@@ -7,20 +7,24 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.registry import complete
+from momlint.base.phrasing import phrase
 from momlint.findings import Finding
-from momlint.lint import Options, report_on
+from momlint.lint import Options, merge, undecided_file
+from momlint.lint.trials.budget import Budget
+from momlint.lint.trials.running import Depth, Trials
 from momlint.readers.inputs.model import first_file
 from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.reopening import open_edited
 from momlint.readers.inputs.units import affected_by, units_of
 from momlint.readers.products.registry import kind_of
+from momlint.tools.fixing.acceptance import first_regression, is_advisory
 from momlint.tools.fixing.deliveries import input_loses
-from momlint.tools.fixing.verification import is_advisory, is_no_worse
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import EngineChoice
     from momlint.lint import Unit
+
+#: A check of `fix` may take this many times the steps of other trials, because it also searches for repairs.
+_EFFORT = 100
 
 
 class Snapshot(NamedTuple):
@@ -67,7 +71,13 @@ class Checker:
         # `fix` needs the single faults for which MOM411 stands.
         options = replace(self.options, engine=engine, ignore=(*self.options.ignore, "MOM411"), finds_corrections=False)
         # A finding that an input error has concealed must not look like the result of its fix.
-        report = report_on(opened, replace(options, stops_early=False))
+        options = replace(options, stops_early=False)
+        outcome = self._trials(unit).check(opened, Depth.WHOLE, options=options)
+        if outcome is None:
+            result = undecided_file(first_file(unit), phrase("search-too-large"), "make the edit by hand", options)
+        else:
+            result = outcome.result
+        report = merge([result], options)
         findings = [finding for finding in report.findings if not is_advisory(finding)]
         return Snapshot(contents, opened, findings, sources=report.sources)
 
@@ -108,7 +118,7 @@ class Checker:
         """Return another input in which the change adds or worsens a finding, or loses a bridged delivery."""
         for other, _ in self.sharing(unit, {name for name, data in after.items() if before.get(name) != data}):
             old, new = self.check(other, before), self.check(other, after)
-            if not is_no_worse(old.findings, new.findings) or input_loses(old.opened, new.opened):
+            if first_regression(old.findings, new.findings) or input_loses(old.opened, new.opened):
                 return other
         return None
 
@@ -126,4 +136,8 @@ class Checker:
 
     def open(self, unit: Unit, contents: Mapping[str, bytes]) -> Opened:
         """Open a deployment or topology with `contents` in place of the files on disk."""
-        return open_edited(unit, self.options.workspace(contents), complete)
+        return self._trials(unit).open(contents)
+
+    def _trials(self, unit: Unit) -> Trials:
+        # Each search for a fix has a budget of its own.
+        return Trials(unit, self.options, Budget(), effort=_EFFORT)

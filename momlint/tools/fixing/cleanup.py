@@ -9,9 +9,9 @@ from functools import partial
 from momlint.findings import Finding
 from momlint.model.topology.rewriting import Rewriting
 from momlint.source.patching import Patches, Unpatchable
+from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS
 from momlint.tools.fixing.checker import Snapshot
 from momlint.tools.fixing.trials import FixTrials
-from momlint.tools.fixing.verification import UNUSED_SUPPRESSIONS
 from momlint.tools.fixing.writers import kind_in
 
 _CODES = re.compile(r"\[([^\]]*)\]")

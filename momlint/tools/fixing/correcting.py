@@ -13,18 +13,19 @@ import yaml
 
 from momlint.base.spelling import WORD
 from momlint.findings import Finding, Position
-from momlint.lint.corrections import UNDELIVERED, CorrectionSearchResult, Corrector
+from momlint.lint.corrections import CorrectionSearchResult, Corrector
 from momlint.lint.near_misses import NearMiss
+from momlint.lint.trials.comparison import UNDELIVERED, key_of
 from momlint.model.network.facts import RECEIVE, Ability, NameRules, facts_of
 from momlint.readers.inputs.opened import Opened
 from momlint.readers.inputs.overview import gaps, real_location
 from momlint.source.decoding import Text
 from momlint.source.patching import Patches, Unpatchable
 from momlint.source.template_variables import PLACEHOLDER
+from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, is_better
 from momlint.tools.fixing.checker import Snapshot
 from momlint.tools.fixing.deliveries import input_loses
 from momlint.tools.fixing.trials import FixTrials
-from momlint.tools.fixing.verification import UNUSED_SUPPRESSIONS, identity, is_better
 
 #: The maximum number of corrections in one pass.
 _MAX_CORRECTIONS = 20
@@ -52,7 +53,7 @@ def apply_corrections(trials: FixTrials, state: Snapshot, why: dict[tuple[object
                     state = _corrected(trials, state, answer, names_topic=names_topic)
                     break  # The other findings are out of date now.
             except Unpatchable as reason:
-                why[identity(finding)] = str(reason)
+                why[key_of(finding)] = str(reason)
                 refused[finding] = answer
         else:
             break  # No correction was applied.

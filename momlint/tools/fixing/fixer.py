@@ -15,17 +15,18 @@ from momlint.base.access import reason
 from momlint.findings import Finding
 from momlint.findings.masking import unmasked
 from momlint.lint import Options
+from momlint.lint.trials.comparison import Comparison
 from momlint.readers.inputs.model import first_file
 from momlint.readers.inputs.units import units_of
+from momlint.tools.fixing.acceptance import is_better
 from momlint.tools.fixing.bridged import BridgedFixer
 from momlint.tools.fixing.checker import Checker, Snapshot
 from momlint.tools.fixing.cleanup import clean_up
 from momlint.tools.fixing.root_causes import fix_root_causes
 from momlint.tools.fixing.routed import fix_routed
 from momlint.tools.fixing.trials import FixTrials
-from momlint.tools.fixing.value_trials import ValueFix, finding_key
+from momlint.tools.fixing.value_trials import ValueFix, key_and_line
 from momlint.tools.fixing.values import ValueFixer
-from momlint.tools.fixing.verification import gone_findings, is_better
 
 if TYPE_CHECKING:
     from momlint.lint import Unit
@@ -125,7 +126,7 @@ class Fixer:
             trials.rows, changes = 0, ()
             state = self._verified(trials, start, clean_up(trials, start))
         contents = {name: data for name, data in state.contents.items() if start.contents.get(name) != data}
-        gone = gone_findings(start.findings, state.findings)
+        gone = Comparison(start.findings, state.findings).fixed
         return FixResult(
             trials.file,
             contents,
@@ -158,9 +159,9 @@ def _results_of(fix: ValueFix) -> list[FixResult]:
         )
         for edit in fix.edits
     ]
-    owners = {finding_key(edit.finding): result for edit, result in zip(fix.edits, results, strict=True)}
+    owners = {key_and_line(edit.finding): result for edit, result in zip(fix.edits, results, strict=True)}
     for finding in fix.gone:
-        owners.get(finding_key(finding), results[0]).gone.append(finding)
+        owners.get(key_and_line(finding), results[0]).gone.append(finding)
     masked = _masked_lines([*fix.before, *fix.after], [*fix.contents])
     for result in results:
         result.masked = masked

@@ -5,16 +5,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from momlint.findings import Finding, Place, Repair, RepairEdit
+from momlint.lint.trials.comparison import key_of
 from momlint.model.topology.rewriting import route_of
 from momlint.readers.inputs.model import first_file
 from momlint.source.patching import Unpatchable
 from momlint.source.writer import EditSite
+from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, first_regression, is_better
 from momlint.tools.fixing.candidates import CandidateFix, FixStep
 from momlint.tools.fixing.checker import Snapshot
 from momlint.tools.fixing.link_changes import apply_candidates
 from momlint.tools.fixing.shared_entries import at_entry
 from momlint.tools.fixing.trials import FixTrials
-from momlint.tools.fixing.verification import UNUSED_SUPPRESSIONS, first_regression, identity, is_better
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -27,14 +28,14 @@ def apply_repairs(trials: FixTrials, state: Snapshot, reasons: dict[tuple[object
     """Apply repairs one at a time, because each can invalidate the others. Record refusals in `reasons`."""
     for _ in range(_MAX_REPAIRS):
         finding = next(
-            (candidate for candidate in state.findings if candidate.repair and identity(candidate) not in reasons), None
+            (candidate for candidate in state.findings if candidate.repair and key_of(candidate) not in reasons), None
         )
         if finding is None:
             break
         try:
             state = _repair_fully(trials, state, finding)
         except Unpatchable as reason:
-            reasons[identity(finding)] = str(reason)
+            reasons[key_of(finding)] = str(reason)
     return state
 
 

@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING
 
 from momlint.lint import report_on
 from momlint.lint.causes.symptoms import FAULTS
+from momlint.lint.trials.comparison import key_of
 from momlint.source.patching import Patches, Unpatchable
+from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, is_better
 from momlint.tools.fixing.deliveries import input_loses
 from momlint.tools.fixing.templates import refuse_templated
 from momlint.tools.fixing.trials import MAX_PASSES, FixTrials
-from momlint.tools.fixing.verification import UNUSED_SUPPRESSIONS, identity, is_better
 
 if TYPE_CHECKING:
     from momlint.findings.root_causes import RootCause
@@ -35,7 +36,7 @@ def fix_root_causes(trials: FixTrials, state: Snapshot, declined: dict[tuple[obj
                 break  # The other causes are out of date now.
             except Unpatchable as reason:
                 first = next(finding for finding in findings if finding.root_cause == cause)
-                declined[*identity(first), first.stable_location[1].start.line] = f"{reason}: {cause.instruction}"
+                declined[*key_of(first), first.stable_location[1].start.line] = f"{reason}: {cause.instruction}"
         else:
             break
     return state

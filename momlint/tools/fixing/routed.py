@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.query_runner import QUESTION_SECONDS
 from momlint.findings import Finding
+from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, first_regression, is_better
 from momlint.tools.fixing.checker import Snapshot
 from momlint.tools.fixing.failures import add_scenarios, faulty_roles, missing_scenarios, takeovers, write_takeovers
 from momlint.tools.fixing.route_edits import write_routes
 from momlint.tools.fixing.route_proposals import DETOUR_CODES, ROW_CODES, Proposals, is_about_routes
 from momlint.tools.fixing.trials import MAX_PASSES, FixTrials
-from momlint.tools.fixing.verification import UNUSED_SUPPRESSIONS, first_regression, is_better
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology

@@ -12,11 +12,11 @@ from momlint.model.topology.rewriting import Rewriting
 from momlint.readers.inputs.model import first_file
 from momlint.report.changes import describe_loss
 from momlint.source.patching import Unpatchable, comments
+from momlint.tools.fixing.acceptance import first_regression, is_better
 from momlint.tools.fixing.checker import Checker, Snapshot
 from momlint.tools.fixing.deliveries import routed_losses
 from momlint.tools.fixing.route_proposals import ROW_CODES
 from momlint.tools.fixing.templates import refuse_templated
-from momlint.tools.fixing.verification import first_regression, is_better
 
 if TYPE_CHECKING:
     from momlint.lint import Unit

@@ -13,19 +13,14 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import listed
 from momlint.findings import Finding
+from momlint.lint.trials.budget import Budget
+from momlint.lint.trials.comparison import Comparison, key_of
 from momlint.readers.inputs.model import Unit
 from momlint.source.patching import Patch, Unpatchable
+from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, first_regression, is_better
 from momlint.tools.fixing.checker import Checker, Snapshot
 from momlint.tools.fixing.dialling import DialledAddress, HostPort, dialled_addresses
 from momlint.tools.fixing.value_edits import EditableText
-from momlint.tools.fixing.verification import (
-    UNUSED_SUPPRESSIONS,
-    first_regression,
-    fixed_findings,
-    gone_findings,
-    identity,
-    is_better,
-)
 
 #: The most trials of a run.
 _MAX_TRIALS: Final = 400
@@ -67,17 +62,17 @@ class ValueFix(NamedTuple):
     @property
     def gone(self) -> list[Finding]:
         """Return the fixed findings. One that several overlays share counts once."""
-        before = {finding_key(finding): finding for finding in _reported(self.before)}
-        after = {finding_key(finding): finding for finding in _reported(self.after)}
-        corrected = {finding_key(edit.finding) for edit in self.edits}
+        before = {key_and_line(finding): finding for finding in _reported(self.before)}
+        after = {key_and_line(finding): finding for finding in _reported(self.after)}
+        corrected = {key_and_line(edit.finding) for edit in self.edits}
         missing = [finding for key, finding in before.items() if key not in after]
-        gone = gone_findings(missing, [finding for key, finding in after.items() if key not in before])
-        return [finding for finding in missing if finding in gone or finding_key(finding) in corrected]
+        gone = Comparison(missing, [finding for key, finding in after.items() if key not in before]).fixed
+        return [finding for finding in missing if finding in gone or key_and_line(finding) in corrected]
 
 
-def finding_key(finding: Finding) -> tuple[object, ...]:
+def key_and_line(finding: Finding) -> tuple[object, ...]:
     """Return the identity and the line of a finding. The correction of a value moves no line."""
-    return *identity(finding), finding.span.start.line
+    return *key_of(finding), finding.span.start.line
 
 
 class ValueTrials:
@@ -86,7 +81,7 @@ class ValueTrials:
     def __init__(self, checker: Checker, contents: dict[str, bytes]) -> None:
         self._checker = checker
         self._contents = contents
-        self._count = 0
+        self._budget = Budget(trials=_MAX_TRIALS)
         self._texts: dict[str, EditableText] = {}
 
     def text(self, file: str, unit: Unit) -> EditableText:
@@ -130,11 +125,12 @@ class ValueTrials:
         before = self.current(edited)
         after = {unit: checker.check(unit, contents) for unit in checker.units_reading(edited, contents)}
         old, new = _with_repeats(before), _with_repeats(after.values())
-        are_gone = Counter(identity(edit.finding) for edit in edits) <= Counter(map(identity, fixed_findings(old, new)))
+        comparison = Comparison(old, new)
+        are_gone = Counter(key_of(edit.finding) for edit in edits) <= Counter(map(key_of, comparison.removed))
         ignored: tuple[str, ...] = UNUSED_SUPPRESSIONS
         if all(edit.restores_entry for edit in edits):
             ignored += tuple(finding.code for finding in new if not finding.code.startswith(_INPUT_RULES))
-            revealed = [finding for finding in fixed_findings(new, old) if _is_at_corrected_key(finding, edits)]
+            revealed = [finding for finding in comparison.added if _is_at_corrected_key(finding, edits)]
             new = [finding for finding in new if finding not in revealed]
         if not (after and are_gone and is_better(old, new, ignored)):
             worse = first_regression(old, sorted(new, key=lambda other: other.severity.rank), ignored)
@@ -149,8 +145,7 @@ class ValueTrials:
         return fix
 
     def _patched(self, edits: Iterable[ValueEdit | AddressTrial]) -> dict[str, bytes]:
-        self._count += 1
-        if self._count > _MAX_TRIALS:
+        if not self._budget.start_trial():
             raise Unpatchable("the search reached its limit; run `fix` again, or on fewer files")
         patches: dict[EditableText, list[Patch]] = defaultdict(list)
         for edit in edits:

@@ -24,7 +24,7 @@ from momlint.tools.fixing.columns import column_edit, column_repair
 from momlint.tools.fixing.dialling import DialledAddress, HostPort, dialled_addresses, replacements
 from momlint.tools.fixing.misspellings import misspelt_broker, misspelt_client_name, misspelt_key
 from momlint.tools.fixing.value_edits import EditableText
-from momlint.tools.fixing.value_trials import AddressTrial, ValueEdit, ValueFix, ValueTrials, finding_key
+from momlint.tools.fixing.value_trials import AddressTrial, ValueEdit, ValueFix, ValueTrials, key_and_line
 
 _Addresses: TypeAlias = Mapping[Unit, Sequence[DialledAddress]]
 _FORMATS: Final = ("compose", "kubernetes")
@@ -96,7 +96,7 @@ class ValueFixer:
             return self._trials.verified(edits)
         except Unpatchable as reason:
             if len(edits) == 1:
-                self.declined[finding_key(edits[0].finding)] = str(reason)
+                self.declined[key_and_line(edits[0].finding)] = str(reason)
                 return None
         middle = len(edits) // 2
         return self._first_verified(edits[:middle]) or self._first_verified(edits[middle:])
@@ -106,7 +106,7 @@ class ValueFixer:
         proposed = set()
         for unit, state in states.items():
             for finding in state.findings:
-                key = finding_key(finding)
+                key = key_and_line(finding)
                 if key in self.declined or key in proposed:
                     continue
                 edit = None
@@ -130,7 +130,7 @@ class ValueFixer:
         settings = set()
         for unit, own_addresses in addresses.items():
             findings = states[unit].findings
-            faults = {finding.stable_location for finding in findings if finding_key(finding) not in self.declined}
+            faults = {finding.stable_location for finding in findings if key_and_line(finding) not in self.declined}
             for dialled in own_addresses:
                 is_wrong = dialled.role == "client" and dialled.faults and dialled.fault_location in faults
                 if is_wrong and dialled.caller not in by_caller and dialled.location not in settings:

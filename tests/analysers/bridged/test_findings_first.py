@@ -6,6 +6,7 @@ from momlint.analysers.bridged import filters
 from momlint.analysers.bridged.deliveries import delivery, mistyped, repairs
 from momlint.base import clock
 from momlint.lint import corrections
+from momlint.lint.trials import running
 from momlint.readers.inputs.model import ReadTimeout
 from tests.lint.deployments import OPEN, TO_HUB, topology
 from tests.support.repositories import check, codes, run, write
@@ -81,15 +82,15 @@ def test_a_trial_that_cannot_be_read_in_time_keeps_the_finding(monkeypatch):
         raise ReadTimeout("late")
 
     write(BLOCKED)
-    monkeypatch.setattr("momlint.lint.corrections.open_edited", late)
+    monkeypatch.setattr("momlint.lint.trials.running.open_edited", late)
     assert undelivered().file == "mid.conf"
 
 
 @pytest.mark.slow
 def test_costly_trials_end_early(monkeypatch):
     opened = []
-    open_edited = corrections.open_edited
-    monkeypatch.setattr(corrections, "open_edited", lambda *given: opened.append(given) or open_edited(*given))
+    open_edited = running.open_edited
+    monkeypatch.setattr(running, "open_edited", lambda *given: opened.append(given) or open_edited(*given))
     write(BLOCKED | {"mid.conf": BLOCKED["mid.conf"] + "topic a/# in\ntopic b/# in\ntopic c/# in\n"})
     assert undelivered().file == "mid.conf"
     assert len(opened) > 3

@@ -18,6 +18,7 @@ from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import ClassOutcome, Copy, Guards, compute_outcome, sends
+from momlint.base.steps import add_steps
 from momlint.model.facts.link_traits import QUEUES, STANDBY
 
 #: A broker, and the name of the topic at that broker.
@@ -214,6 +215,7 @@ class Safety:
 
     def spend(self, states: int) -> None:
         """Count the work of a search against the search limit."""
+        add_steps(states)
         self.budget -= states + _OVERHEAD
         if self.budget < 0:
             raise TooLarge

@@ -18,6 +18,7 @@ from momlint.analysers.bridged.matching.language import (
     Language,
 )
 from momlint.base.regex import ALPHABET
+from momlint.base.steps import add_steps
 from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax
 
 #: The maximum number of automaton states searched for one topic set.
@@ -243,6 +244,7 @@ class TopicSets:
         waiting: deque[tuple[_State, Tokens]] = deque([(first, ())])
         while waiting:
             state, topic = waiting.popleft()
+            add_steps(4 + len(state))
             # Most filters survive only the tokens that they name, so thousands of sibling filters cost linear time.
             wild = [pair for pair in state if automata[pair[0]].step(pair[1], alphabet[0]) >= 0]
             heeding: dict[str, list[tuple[int, int]]] = {token: [] for token in always}

@@ -46,6 +46,7 @@ from momlint.analysers.bridged.search.topic_class import (
     coinciding,
     shortest_rewrite,
 )
+from momlint.base.steps import add_steps
 
 #: The maximum number of topic classes for one origin broker, in addition to three per filter and subscription.
 MAX_CLASSES = 20_000
@@ -383,6 +384,7 @@ class Classes:
 
     def _forward(self, topic_class: TopicClass, arc: int, topic: Rewritten) -> tuple[int, Rewritten] | None:
         """Return the link filter that forwards a set of topics and the rewritten topic, or None if they are blocked."""
+        add_steps(4)
         entries = self.relay.arcs[arc].entries
         for number in self.scope.filters(arc, topic_class.prefix(topic)):
             entry = entries[number]
@@ -447,6 +449,7 @@ class Classes:
 
         All topics of the class begin with the tokens that the rewrite removed.
         """
+        add_steps(2 * len(topic.add))
         places = pattern.start()
         for token in topic.add:
             places = pattern.step(places, token, self.relay.language.separator)

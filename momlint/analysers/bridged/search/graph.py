@@ -23,6 +23,7 @@ from momlint.analysers.bridged.search.races import meets_deduplication
 from momlint.analysers.bridged.search.rivals import drop_rivals
 from momlint.analysers.bridged.search.states import Junction, Move, Spot, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, Rewritten, TopicClass
+from momlint.base.steps import add_steps
 
 #: The maximum number of states searched for one topic class.
 MAX_STATES = 200_000
@@ -186,6 +187,7 @@ class StateSearch:
         self.copies += [Copy.published_at(origin) for origin in origins]
         junctions: dict[Copy, tuple[Junction, list[tuple[int, tuple[Passed, Copy]]]]] = {}
         for state, copy in enumerate(self.copies):
+            add_steps(4)
             # This copy has no incoming connection, so split horizon does not restrict it.
             free = copy
             if copy.link != NO_LINK:

@@ -15,6 +15,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists, Forest, forest, strong_parts, suspects
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs
 from momlint.analysers.routed.overlay.sizes import limit_search
+from momlint.base.steps import add_steps
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -71,6 +72,7 @@ class Candidates:
         if work > self.work_left:
             raise WorkLimitError
         self.work_left -= work
+        add_steps(work // 16)
 
     # -- candidate elements ------------------------------------------------------------------------------------------
 
