@@ -19,7 +19,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import random
-import re
 import resource
 import shutil
 import statistics
@@ -33,13 +32,12 @@ from pathlib import Path
 
 import momlint
 from bench.mistakes.making import HELD_OUT_KINDS, KINDS, TOPOLOGY, Mistake, mistakes_in
+from bench.mistakes.reports import annotated_lines, block_count, shown_lines
+from bench.mistakes.repositories import FOLDER, commit, network
 from momlint.findings import Finding, Report, Severity
-from momlint.lint import Options
-from momlint.readers.inputs.opening import open_unit
 from momlint.report import render
 from momlint.source.patching import Patches
 
-FOLDER = Path(__file__).parent / "estates"
 ESTATES = ("air", "bank", "buses", "pipeline", "plants", "ring", "shops", "weather")
 HELD_OUT_ESTATES = ("depots", "offices", "retail", "trading")
 ROWS = {
@@ -50,10 +48,6 @@ ROWS = {
     "false": "An advised edit leaves a finding of its block",
     "harmful": "An advised edit causes a new finding",
 }
-_BLOCK = re.compile(r"^(?:error|warning)\[", re.MULTILINE)
-_LOCATION = re.compile(r" *(?:-->|:::) (.+):\d+:\d+")
-_EXCERPT = re.compile(r" *(\d+) \|")
-_ANNOTATION = re.compile(r"^::(?:error|warning) file=([^,]+),line=(\d+)", re.MULTILINE)
 
 
 @dataclass
@@ -71,11 +65,8 @@ class Estate:
     def __init__(self, name: str, work: Path) -> None:
         self.name = name
         self.folder = shutil.copytree(FOLDER / name, work / name)
-        identity = ("-c", "user.name=bench", "-c", "user.email=bench@example.com")
-        for words in (("init", "-q"), ("add", "."), (*identity, "commit", "-qm", "Add the estate")):
-            subprocess.run(["git", *words], cwd=self.folder, check=True)
-        with contextlib.chdir(self.folder):
-            brokers, self._links = _network()
+        commit(self.folder)
+        brokers, self._links = network(self.folder)
         self.mistakes = mistakes_in(self.folder, brokers)
         self._sound_seconds: float | None = None
 
@@ -91,7 +82,7 @@ class Estate:
             outcome = Outcome(mistake, _tried_advice(report))
             text = render("text", report).text
             if self._leads_to(mistake, text):
-                outcome.rows |= {"shown", "alone"} if len(_BLOCK.findall(text)) == 1 else {"shown"}
+                outcome.rows |= {"shown", "alone"} if block_count(text) == 1 else {"shown"}
             if arguments.base:
                 compared = momlint.check(TOPOLOGY, base="HEAD")
                 outcome.rows |= _tried_advice(compared) - {"advised"}
@@ -107,25 +98,17 @@ class Estate:
 
     def _leads_to(self, mistake: Mistake, text: str) -> bool:
         if mistake.text is not None:
-            return (mistake.file, mistake.line) in _shown_lines(text)
-        ends = {end for link in self._links - _network()[1] for end in link}
+            return (mistake.file, mistake.line) in shown_lines(text)
+        ends = {end for link in self._links - network(self.folder)[1] for end in link}
         return any(f"`{end}`" in text for end in ends)
 
     def _is_found_with_base(self, mistake: Mistake, report: Report) -> bool:
         text = render("text", report).text
-        annotations = [(file, int(line)) for file, line in _ANNOTATION.findall(render("github", report).text)]
+        annotations = annotated_lines(render("github", report).text)
         # A diff shows the lines on each side of a deleted one.
         lines = [mistake.line] if mistake.text is not None else [mistake.line - 1, mistake.line]
         is_annotated = any(annotations == [(mistake.file, line)] for line in lines)
-        return is_annotated and len(_BLOCK.findall(text)) == 1 and self._leads_to(mistake, text)
-
-
-def _network() -> tuple[list[str], set[tuple[str, str]]]:
-    """Return the brokers of the estate in the current folder, and the ends of its links."""
-    topology = open_unit(TOPOLOGY, Options().workspace()).topologies[0].topology
-    assert topology is not None
-    names = [broker.id for broker in topology.brokers]
-    return names, {(names[link.tail], names[link.head]) for link in topology.links}
+        return is_annotated and block_count(text) == 1 and self._leads_to(mistake, text)
 
 
 @contextlib.contextmanager
@@ -138,16 +121,6 @@ def _edited(contents: dict[str, bytes]) -> Iterator[None]:
     finally:
         for file, content in originals.items():
             Path(file).write_bytes(content)
-
-
-def _shown_lines(text: str) -> set[tuple[str, int]]:
-    shown, file = set(), ""
-    for line in text.splitlines():
-        if location := _LOCATION.fullmatch(line):
-            file = location[1]
-        elif excerpt := _EXCERPT.match(line):
-            shown.add((file, int(excerpt[1])))
-    return shown
 
 
 def _faults(findings: Sequence[Finding]) -> set[tuple[str, str]]:

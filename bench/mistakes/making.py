@@ -56,6 +56,11 @@ def mistakes_in(folder: Path, brokers: Sequence[str]) -> list[Mistake]:
     return list(dict.fromkeys(mistakes))
 
 
+def statement_mistakes_in(folder: Path, brokers: Sequence[str]) -> list[Mistake]:
+    """Return further mistakes in `topics`, `failures` and the declarations, which only the run with a base makes."""
+    return list(dict.fromkeys(_YamlMistakes((folder / TOPOLOGY).read_text(encoding="utf-8"), brokers).in_statements()))
+
+
 def _cell_mistakes(sheet: Path) -> Iterator[Mistake]:
     _, *rows = (line.split(",") for line in sheet.read_text(encoding="utf-8").splitlines())
     for number, row in enumerate(rows):
@@ -77,7 +82,7 @@ def _walk(node: yaml.Node, path: KeyPath = (), key: yaml.Node | None = None) -> 
             yield from _walk(child, (*path, index))
 
 
-def _typos(text: str) -> Iterator[str]:
+def typos(text: str) -> Iterator[str]:
     """Yield the text with two letters swapped, or one dropped, in each word."""
     for word in _WORD.finditer(text):
         start, end = word.span()
@@ -86,7 +91,7 @@ def _typos(text: str) -> Iterator[str]:
 
 
 def _wrong_filters(text: str) -> Iterator[str]:
-    yield from _typos(text)
+    yield from typos(text)
     separator = "." if text.endswith(">") else "/"
     *levels, last = text.split(separator)
     if last in ("#", ">") and levels:
@@ -120,6 +125,36 @@ class _YamlMistakes:
                 for kind, text in _wrong_values(value.path, value.node.value):
                     yield from self._replaced(kind, value.node, value.node, text)
 
+    def in_statements(self) -> Iterator[Mistake]:
+        kinds = {"topics": "topics", "failures": "failures", "brokers": "declaration", "groups": "declaration"}
+        for path, node, key in self._values:
+            if len(path) < 2 or path[0] not in kinds:
+                continue
+            kind = kinds[str(path[0])]
+            if kind == "topics" and len(path) == 2 and key is not None:
+                for wrong in _wrong_filters(key.value):
+                    yield from self._replaced(kind, key, key, f'"{wrong}"')
+            if key is not None and key.value in ("arrives_as", "among", "except", "unprotected", "site", "tags"):
+                yield from self._removed(kind, key, node)
+            if isinstance(node, yaml.SequenceNode) and len(node.value) > 1 and kind != "topics":
+                for item in node.value:
+                    yield from self._removed(kind, item, item)
+            if isinstance(node, yaml.ScalarNode):
+                for wrong in self._wrong_statements(node.value):
+                    yield from self._replaced(kind, node, node, wrong)
+
+    def _wrong_statements(self, text: str) -> Iterator[str]:
+        """Yield YAML for a wrong number, range, name or selector."""
+        if text.isdigit():
+            yield from (str(number) for number in (int(text) + 1, int(text) // 10) if number)
+        elif bounds := re.fullmatch(r"(\d+)\.\.(\d+)", text):
+            for last in (int(bounds[2]) - 1, int(bounds[2]) + 1):
+                yield f"{bounds[1]}..{last:0{len(bounds[2])}}"
+        elif text not in ("", "true", "false"):
+            yield from (f'"{wrong}"' for wrong in typos(text))
+            if "*" in text or text in self._brokers:
+                yield from (f'"{wrong}"' for wrong in self._wrong_selectors(text))
+
     def _wrong_texts(self, path: KeyPath, text: str) -> Iterator[tuple[str, str]]:
         """Yield the kind and the text of each mistake in a string."""
         section, key = path[0], path[2] if len(path) > 2 else None
@@ -128,7 +163,7 @@ class _YamlMistakes:
         elif "alternatives" in path or "takeover" in path:
             yield from (("standby", wrong) for wrong in self._wrong_selectors(text))
         elif section == "links" and path[-1] in ("add", "strip"):
-            yield from (("prefix", wrong) for wrong in (*_typos(text), text[:-1], text.partition("/")[2]))
+            yield from (("prefix", wrong) for wrong in (*typos(text), text[:-1], text.partition("/")[2]))
         elif section == "links" and key == "topics":
             yield from (("filter", wrong) for wrong in _wrong_filters(text))
         elif key == "connection":
@@ -136,7 +171,7 @@ class _YamlMistakes:
         elif section == "topics" and key in ("publishers", "subscribers"):
             yield from (("requirement", wrong) for wrong in self._wrong_selectors(text))
         elif section == "topics" and key in ("topic", "arrives_as"):
-            yield from (("requirement", wrong) for wrong in _typos(text))
+            yield from (("requirement", wrong) for wrong in typos(text))
 
     def _wrong_selectors(self, text: str) -> Iterator[str]:
         """Yield the selector with one part as a wildcard, or as that part of a broker's name."""
@@ -169,7 +204,7 @@ class _YamlMistakes:
             yield from self._replaced("direction", key, head, f"between: [{self._text(tail)}, {self._text(head)}]")
 
     def _in_broker(self, broker: _Value, key: yaml.Node) -> Iterator[Mistake]:
-        for wrong in _typos(key.value):
+        for wrong in typos(key.value):
             yield from self._replaced("broker name", key, key, f'"{wrong}"')
         if isinstance(broker.node, yaml.ScalarNode):
             yield from self._replaced("transit", key, broker.node, f"{self._text(key)}: {{transit: false}}")

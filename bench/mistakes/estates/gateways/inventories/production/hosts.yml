@@ -1,0 +1,9 @@
+all:
+  children:
+    hubs:
+      hosts:
+        hub-a.iot.example.net:
+        hub-b.iot.example.net:
+    sites:
+      hosts:
+        site[01:04].iot.example.net:
