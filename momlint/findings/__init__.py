@@ -220,6 +220,8 @@ class Draft:
     without: Callable[[Callable[[Subject], bool]], Draft | None] | None = field(default=None, hash=False, compare=False)
     #: The kind of an imported finding, whose message has no reason.
     kind: str = ""
+    #: The key inside `place` that `label` means. It is ignored if the file does not have it.
+    label_place: Place | None = field(default=None, hash=False, compare=False)
 
 
 #: The released names of some rules, which `Finding.rule` keeps, and their names in text and in the manual.
@@ -302,6 +304,8 @@ class Finding:
     mistake: tuple[str, int] | None = field(default=None, hash=False, compare=False, repr=False)
     #: What it has in common with other findings of a topology file.
     root_cause: RootCause | None = field(default=None, hash=False, compare=False, repr=False)
+    #: The file and span of `Draft.label_place`. Read `labelled_span` instead, because the finding may have moved.
+    label_location: tuple[str, Span] | None = field(default=None, hash=False, compare=False, repr=False)
     #: The findings with the same cause, which the report omits. Workers do not send this field, so it must be the last.
     repeats: tuple[Finding, ...] = field(
         default=(), hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
@@ -328,6 +332,12 @@ class Finding:
     def stable_location(self) -> tuple[str, Span]:
         """Return the file and span that identify the finding, whichever repair is advised."""
         return self.anchor or (self.file, self.span)
+
+    @property
+    def labelled_span(self) -> Span:
+        """Return the part of `span` that `label` means."""
+        file, part = self.label_location or (self.file, self.span)
+        return part if file == self.file and self.span.start <= part.start <= part.end <= self.span.end else self.span
 
     @property
     def sort_key(self) -> tuple[object, ...]:

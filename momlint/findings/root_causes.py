@@ -23,6 +23,7 @@ class RootCause(NamedTuple):
 
     `edits` have passed a check of the whole topology, and `instruction` describes them with their line. `decision` says
     why ``fix`` leaves them to the author, if it does. `stranded` names the brokers that the findings cut off.
+    A `message` replaces that of the findings in the block.
     """
 
     line: Related | None
@@ -32,3 +33,4 @@ class RootCause(NamedTuple):
     decision: str = ""
     suspects: tuple[Related, ...] = ()
     stranded: tuple[str, ...] = ()
+    message: str = ""

@@ -26,6 +26,7 @@ from momlint.findings import (
     Span,
     Summary,
 )
+from momlint.findings.citations import citation
 from momlint.findings.verdict import Property
 from momlint.lint.assumptions import assumed_for_delivery
 from momlint.lint.errors import ReportedErrors
@@ -33,7 +34,6 @@ from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle
 from momlint.lint.results import FileResult, TopologyFindings, add_counts, add_problem, add_proof, make_finding
 from momlint.lint.selection import FindingFilter, collect_suppressions
-from momlint.lint.verdict import citation
 
 if TYPE_CHECKING:
     from momlint.model.network.network import Network
@@ -258,6 +258,8 @@ def _add_draft(
         )
     )
     _mark_last(result, loaded.shared_entry(draft.place))
+    if draft.label_place is not None:
+        result.findings[-1] = replace(result.findings[-1], label_location=loaded.locate_written(draft.label_place))
 
 
 def _anchor(loaded: LoadedTopology, draft: Draft) -> tuple[str, Span] | None:

@@ -13,9 +13,9 @@ from typing import Final
 
 from momlint.base.phrasing import fields_of, listed
 from momlint.findings import Affected, Finding, Related, Severity, Span
+from momlint.findings.citations import citation
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Evidence, Property, Verdict
-from momlint.lint.verdict import citation
 
 _OF_HOPS: Final = frozenset({Property.LINKS, Property.CLIENT_ACCESS})
 _MISSPELT_KEY: Final = "unknown-setting-ignored"

@@ -9,7 +9,7 @@ from momlint.findings import Finding, Related, Span
 
 def moved(finding: Finding, location: tuple[str, Span], old_label: str | None = None) -> Finding:
     """Return a finding at another location. Its own becomes its anchor and its first related location."""
-    origin = Related(finding.file, finding.span, finding.label if old_label is None else old_label)
+    origin = Related(finding.file, finding.labelled_span, finding.label if old_label is None else old_label)
     file, span = location
     return replace(finding, file=file, span=span, anchor=finding.stable_location, related=(origin, *finding.related))
 

@@ -18,6 +18,7 @@ from momlint.analysers.interface import FleetServices
 from momlint.findings import Report
 from momlint.lint import searches
 from momlint.lint.checks import run_checks
+from momlint.lint.conflicts import lead_to_conflict_markers
 from momlint.lint.input_passes import INPUT_PASSES, add_concealed_findings
 from momlint.lint.merging import merge
 from momlint.lint.opening import open_input
@@ -58,6 +59,8 @@ PASSES: Final[tuple[Pass, ...]] = (
     searches.find_root_causes,
     searches.lead_to_refusing_rules,
     searches.lead_to_corrections,
+    # An unfinished merge explains a file's input errors better than any other cause.
+    lead_to_conflict_markers,
     # A finding is new only if no final location has it.
     partial(add_concealed_findings, check=check_opened),
 )

@@ -13,6 +13,7 @@ from typing import Final
 
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.findings import CheckedRequirement, Finding, Proof, RequirementId, Severity, Summary
+from momlint.findings.citations import citation
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import (
     REQUIRED,
@@ -203,11 +204,6 @@ def _reason(findings: Sequence[Finding], by_code: Mapping[str, Sequence[Finding]
                 if (cause.file, cause.span) == (file, span) and not cause.is_hidden:
                     return citation(cause)
     return citation(first)
-
-
-def citation(finding: Finding) -> str:
-    """Name a finding. Its message may quote a secret, so this gives only its kind and line."""
-    return f"{finding.meaning.fault} at {finding.file}:{finding.span.start.line} ({finding.code})"
 
 
 def _assumptions(proof: Proof) -> Iterator[Assumption]:

@@ -46,7 +46,7 @@ def render(
     Only ``sarif`` uses the catalogue `rules`. Only ``text`` uses `colour`, `width` (terminal columns) and `quiet` (no
     summary). `fail_on` selects the failures for ``junit``. `statistics` replaces the findings with a count per rule, as
     JSON for ``json`` and as text otherwise. `verbose` gives ``text`` the full verdict. Without `shows_advice`,
-    ``text``, ``github`` and ``markdown`` shorten the notes that `momlint.report.advice` describes.
+    ``text``, ``concise``, ``github`` and ``markdown`` shorten the notes that `momlint.report.advice` describes.
     """
     if statistics:
         from momlint.report.statistics import render_json, render_text
@@ -70,6 +70,10 @@ def render(
                     report, colour=colour, width=width, quiet=quiet, notes=notes, verbose=verbose, advice=advice
                 )
             )
+        case "concise":
+            from momlint.report import concise
+
+            return RenderedReport(concise.render(report, shows_advice=shows_advice))
         case "markdown":
             from momlint.report import markdown
 

@@ -18,18 +18,19 @@ _SINGLE_POINT: Final = "MOM501"
 
 def without_advice(report: Report) -> tuple[Report, list[str]]:
     """Return a report without those notes, and the lines that stand for them. There are no lines beside an error."""
-    advice = [finding for finding in report.findings if _is_advice(finding)]
+    advice = [finding for finding in report.findings if is_advice(finding)]
     if not advice:
         return report, []
     shorter = replace(
         report,
-        findings=[finding for finding in report.findings if not _is_advice(finding)],
+        findings=[finding for finding in report.findings if not is_advice(finding)],
         summary=replace(report.summary, notes=report.summary.notes - len(advice)),
     )
     return shorter, [] if report.summary.errors else [*_lines(advice)]
 
 
-def _is_advice(finding: Finding) -> bool:
+def is_advice(finding: Finding) -> bool:
+    """Return whether a finding is one of those notes."""
     if finding.severity is not Severity.NOTE:
         return False
     return finding.code == _SINGLE_POINT or FaultTrait.WHILE_REROUTING in fault_of(finding.phrase).traits

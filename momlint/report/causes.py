@@ -1,19 +1,25 @@
-"""Folds the findings of one root cause into one, for the reports that people read."""
+"""Folds the findings of one root cause into one, for the reports that people read.
+
+The undecided checks of a file are folded in the same way.
+"""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from momlint.base.phrasing import counted, joined, listed
+from momlint.base.phrasing import counted, fields_of, joined, listed, reason_of
 from momlint.findings import Affected, Finding, Related, Severity, plainest_first
+from momlint.findings.citations import citing_instead
+from momlint.findings.meaning import FindingRole
+from momlint.findings.root_causes import RootCause
 
 if TYPE_CHECKING:
     from momlint.findings import Report
-    from momlint.findings.root_causes import RootCause
     from momlint.findings.summary import Summary
+    from momlint.findings.verdict import Verdict
 
 _MAX_NAMES: Final = 4
 
@@ -21,24 +27,40 @@ _MAX_NAMES: Final = 4
 def by_cause(findings: Iterable[Finding]) -> list[Finding]:
     """Put one finding in place of the first of each cause, and drop the others. Its `repeats` holds them all."""
     shown: list[Finding] = []
-    positions: dict[RootCause, int] = {}
+    positions: dict[RootCause | str, int] = {}
     members: dict[int, list[Finding]] = defaultdict(list)
     for finding in findings:
         position = len(shown)
-        if finding.root_cause is not None:
-            position = positions.setdefault(finding.root_cause, position)
+        shared = finding.file if is_undecided(finding) else finding.root_cause
+        if shared is not None:
+            position = positions.setdefault(shared, position)
             members[position].append(finding)
         if position == len(shown):
             shown.append(finding)
     for cause, position in positions.items():
-        shown[position] = _folded(cause, members[position])
+        findings = members[position]
+        shown[position] = _folded(cause, findings) if isinstance(cause, RootCause) else _summed_up(findings)
     return shown
+
+
+def is_undecided(finding: Finding) -> bool:
+    """Return whether a finding reports a check without an answer, and not a fault."""
+    return finding.meaning.role is FindingRole.UNDECIDED
+
+
+def verdict_by_cause(report: Report) -> Verdict:
+    """Return the verdict of a report, in which each requirement cites the block that shows its finding."""
+    blocks = by_cause(report.findings)
+    replacements = [(member, block) for block in blocks if block.root_cause is not None for member in block.repeats]
+    # A block that is at a cited line keeps that citation.
+    return citing_instead(report.verdict, [*replacements, *((block, block) for block in blocks)])
 
 
 def summary_by_cause(report: Report) -> Summary:
     """Return the summary of a report, in which the errors and warnings of one root cause count once."""
-    folded = Counter(finding.severity for finding in report.findings)
-    folded.subtract(finding.severity for finding in by_cause(report.findings))
+    faults = [finding for finding in report.findings if not is_undecided(finding)]
+    folded = Counter(finding.severity for finding in faults)
+    folded.subtract(finding.severity for finding in by_cause(faults))
     errors, warnings = report.summary.errors, report.summary.warnings
     return replace(report.summary, errors=errors - folded[Severity.ERROR], warnings=warnings - folded[Severity.WARNING])
 
@@ -49,12 +71,13 @@ def _folded(cause: RootCause, findings: Sequence[Finding]) -> Finding:
     topics = tuple(dict.fromkeys(topic for impact in impacts for topic in impact.topics))
     folded = replace(
         lead,
+        message=cause.message or lead.phrase,
         help=cause.help or lead.help,
         affected=Affected(topics) if len(impacts) > 1 else lead.affected,
         shared_entry=None,
         repeats=tuple(findings),
     )
-    own = Related(lead.file, lead.span, lead.label)
+    own = Related(lead.file, lead.labelled_span, lead.label)
     required = [place for place in (own, *lead.related) if _is_requirement(place, lead)][:1]
     if cause.line is None:
         critical = [place for place in lead.related if place.is_critical]
@@ -62,7 +85,31 @@ def _folded(cause: RootCause, findings: Sequence[Finding]) -> Finding:
         places = [*cause.suspects, *required] if has_critical_suspect else [*critical[:1], *cause.suspects, *required]
         return replace(folded, related=_on_other_lines(places, own))
     related = _on_other_lines(required or [own], cause.line)
-    return replace(folded, file=cause.line.file, span=cause.line.span, label=cause.line.message, related=related)
+    line = cause.line
+    return replace(folded, file=line.file, span=line.span, label=line.message, label_location=None, related=related)
+
+
+def _summed_up(undecided: Sequence[Finding]) -> Finding:
+    """Return one finding for the undecided checks of a file."""
+    if len(undecided) == 1:
+        return undecided[0]
+    helps = dict.fromkeys(finding.help for finding in undecided if finding.help)
+    message = f"{len(undecided):,} checks have no answer"
+    return replace(undecided[0], message=message, help="; ".join(helps), shared_entry=None, repeats=tuple(undecided))
+
+
+def _undecided_notes(undecided: Sequence[Finding]) -> Iterator[tuple[str, str]]:
+    """Yield the message of each undecided check. Of many, yield the first of each kind and count the others."""
+    by_kind: dict[Hashable, list[Finding]] = defaultdict(list)
+    for finding in undecided:
+        fields = fields_of(finding.phrase)
+        by_kind[finding.reason, reason_of(fields.get("subject", "")), fields.get("why")].append(finding)
+    kinds = [*by_kind.values()] if len(undecided) > _MAX_NAMES else [[finding] for finding in undecided]
+    for first, *others in kinds[:_MAX_NAMES]:
+        similar = f" (and {counted(len(others), 'similar check')})" if others else ""
+        yield first.rule_name, first.message.removeprefix(f"{first.rule_name}: ") + similar
+    if omitted := sum(map(len, kinds[_MAX_NAMES:])):
+        yield "undecided", f"{counted(omitted, 'more check')} (see `--format concise`)"
 
 
 def _is_requirement(place: Related, finding: Finding) -> bool:
@@ -80,6 +127,8 @@ def _on_other_lines(places: Iterable[Related], primary: Related) -> tuple[Relate
 
 def cause_notes(finding: Finding) -> Iterator[tuple[str, str]]:
     """Yield the label and text of each line that says what else follows from the cause of a folded finding."""
+    if is_undecided(finding) and len(finding.repeats) > 1:
+        yield from _undecided_notes(finding.repeats)
     if finding.root_cause is None:
         return
     if finding.root_cause.stranded:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from momlint.base.nouns import common_noun
@@ -62,6 +63,7 @@ def totals_line(report: Report, *, by_cause: bool = False) -> str:
 
 def proof_lines(report: Report, requirements_named: int, *, verbose: bool = True) -> list[str]:
     """Return what was checked, if there are brokers, the verdict's sentence and its indented details, all unescaped."""
+    report = replace(report, verdict=causes.verdict_by_cause(report))
     verdict = report.verdict
     clause, details = _in_full(report, requirements_named) if verbose else _in_brief(report, requirements_named)
     details = [*dict.fromkeys(details)]

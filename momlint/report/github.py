@@ -82,7 +82,10 @@ def _hidden(findings: list[Finding], failures: int) -> str:
 
 def _command(entry: Folded) -> str:
     finding = entry.finding
+    # GitHub shows an annotation below its last line, so it ends with the key that the label means.
     span = finding.span
+    if span.start.line < finding.labelled_span.end.line:
+        span = span._replace(end=finding.labelled_span.end)
     properties = [f"file={_property(finding.file)}", f"line={span.start.line}"]
     # GitHub accepts columns only for single-line annotations.
     if span.start.line == span.end.line:

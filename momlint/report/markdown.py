@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, listed
 from momlint.report.brief import Folded, by_entry
-from momlint.report.causes import by_cause
+from momlint.report.causes import by_cause, verdict_by_cause
 from momlint.report.closing import FIRST_WORDS, INDENT, totals_line
 from momlint.report.requirements import state_counts, worst_first
 from momlint.report.wording import by_severity, details, see, verdict_lines
@@ -45,7 +45,7 @@ def render(report: Report, advice: Sequence[str] = ()) -> str:
     head = f"### momlint: {status}\n\n{plain(totals_line(report, by_cause=True))}\n\n"
     head += _verdict(report, advice)
     head += "".join(f"\n- **could not be checked:** {_text(sentence)}\n" for sentence in report.failures)
-    head += _requirements_table(report.verdict.requirements)
+    head += _requirements_table(verdict_by_cause(report).requirements)
     findings = by_entry(by_cause(by_severity(report)))
     if not findings:
         return head

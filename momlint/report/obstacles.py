@@ -19,6 +19,7 @@ from momlint.findings.census import WorkloadRole
 from momlint.findings.meaning import FindingRole, Meaning
 from momlint.findings.verdict import Property, State, Verdict
 from momlint.report import claims
+from momlint.report.causes import by_cause, is_undecided
 
 #: The first line names at most this many kinds of fault.
 _MAX_KINDS: Final = 3
@@ -41,13 +42,13 @@ def failed(report: Report) -> tuple[str, list[str]]:
 
 
 def _fault_counts(report: Report) -> Counter[tuple[str, str]]:
-    """Count the reported faults by their singular and plural noun."""
-    counts: Counter[tuple[str, str]] = Counter()
-    for finding in sorted(report.findings, key=lambda finding: finding.code):
-        meaning = finding.meaning
-        if meaning.role is not FindingRole.UNDECIDED and (finding.severity is Severity.ERROR or meaning.refutes):
-            counts[meaning.fault, meaning.faults] += 1
-    return counts
+    """Count the reported faults by their singular and plural noun. Those of one root cause count once."""
+    faults = []
+    for finding in report.findings:
+        if not is_undecided(finding) and (finding.severity is Severity.ERROR or finding.meaning.refutes):
+            faults.append(finding)
+    blocks = sorted(by_cause(faults), key=lambda finding: finding.code)
+    return Counter((finding.meaning.fault, finding.meaning.faults) for finding in blocks)
 
 
 def not_proved(report: Report) -> tuple[str, list[str]]:
@@ -145,7 +146,9 @@ def incomplete(report: Report) -> tuple[str, list[str]]:
     """Count the gaps, and locate the first."""
     gaps = report.proof.gaps
     start = f"no {'errors' if report.summary.warnings else 'problems'} found, but"
-    if report.failures or not gaps:
+    if report.failures:
+        return f"{counted(len(report.failures), 'input')} could not be read", []
+    if not gaps:
         return f"{start} some input could not be read", []
     # `momlint.report.census` names the unread brokers.
     others = [gap for gap in gaps if reason_of(gap.message) != "broker-not-read"]

@@ -9,6 +9,8 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
+from momlint.findings.citations import citing_instead
+
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
     from momlint.findings.verdict import Evidence, Verdict
@@ -27,12 +29,13 @@ def placed(report: Report, root: str, working: str) -> Report:
         file, colon, rest = sentence.partition(": ")
         return f"{name(file)}{colon}{rest}"
 
+    findings = [_of_finding(finding, name) for finding in report.findings]
     return replace(
         report,
-        findings=[_of_finding(finding, name) for finding in report.findings],
+        findings=findings,
         sources={name(file): lines for file, lines in report.sources.items()},
         failures=[failure(sentence) for sentence in report.failures],
-        verdict=_of_verdict(report.verdict, name),
+        verdict=citing_instead(_of_verdict(report.verdict, name), zip(report.findings, findings, strict=True)),
     )
 
 
@@ -53,9 +56,15 @@ def _of_finding(finding: Finding, name: Callable[[str], str]) -> Finding:
     def of_related(related: Related) -> Related:
         return replace(related, file=name(related.file))
 
+    cause, label = finding.root_cause, finding.label_location
+    if cause is not None:
+        line = cause.line and of_related(cause.line)
+        cause = cause._replace(line=line, suspects=tuple(map(of_related, cause.suspects)))
     return replace(
         finding,
         file=name(finding.file),
+        root_cause=cause,
+        label_location=label and (name(label[0]), label[1]),
         related=tuple(map(of_related, finding.related)),
         steps=tuple(map(of_related, finding.steps)),
     )

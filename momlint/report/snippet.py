@@ -63,6 +63,15 @@ def rows(lines: Sequence[str], span: Span, width: int, mark: str = "^", parent: 
     return snippet
 
 
+def rows_around(lines: Sequence[str], span: Span, labelled: Span, width: int) -> list[SnippetLine]:
+    """Return the snippet of a finding's `span`, with carets only under its `labelled` part."""
+    whole = rows(lines, span, width, parent=True)
+    if labelled == span:
+        return whole
+    context = [row._replace(mark=None) for row in whole if row.number < labelled.start.line]
+    return [*context, *rows(lines, labelled, width)]
+
+
 def _parent(lines: Sequence[str], number: int) -> int | None:
     indent = _indent(lines[number - 1])
     if not indent:

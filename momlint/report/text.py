@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined
-from momlint.findings import Severity
+from momlint.findings import Related, Severity
 from momlint.findings.verdict import BASE_RUNS, Status
 from momlint.report import brief
 from momlint.report.causes import by_cause, cause_notes
@@ -31,7 +31,7 @@ from momlint.report.wording import (
 )
 
 if TYPE_CHECKING:
-    from momlint.findings import Finding, Related, Report, ReportSection
+    from momlint.findings import Finding, Report, ReportSection, Span
     from momlint.report.options import Notes
     from momlint.report.snippet import SnippetLine
 
@@ -166,11 +166,11 @@ def _finding(entry: brief.Folded, sources: dict[str, Sequence[str]], painter: _P
 
     The *gutter* is the width of the line numbers.
     """
-    from momlint.report.snippet import rows
+    from momlint.report.snippet import rows_around
 
     finding = entry.finding
     style = _SEVERITY[finding.severity]
-    related, alike = _by_message(finding.related)
+    related, alike = _by_message(_by_place(finding.related))
 
     shown = [finding.span.start.line, finding.span.end.line]
     shown += [line for other in related[:RELATED_SHOWN] for line in (other.span.start.line, other.span.end.line)]
@@ -178,7 +178,7 @@ def _finding(entry: brief.Folded, sources: dict[str, Sequence[str]], painter: _P
     columns = (width or WIDTH) - gutter - 3
 
     lines = [_heading(finding, painter, width), f"{' ' * gutter}{painter('-->', _GUTTER)} {place(finding)}"]
-    primary = rows(sources.get(finding.file, ()), finding.span, columns, parent=True)
+    primary = rows_around(sources.get(finding.file, ()), finding.span, finding.labelled_span, columns)
     lines += _source(
         snippet=primary, gutter=gutter, columns=columns, painter=painter, style=style, label=printable(finding.label)
     )
@@ -215,6 +215,18 @@ def _help(finding: Finding, gutter: int, painter: _Painter) -> Iterator[str]:
         advice, colon, code = finding.help.partition(":\n")
         yield _note(gutter, painter, "help", advice + colon.strip(), _HELP)
         yield from (f"{' ' * gutter} {painter('|', _GUTTER)}   {printable(line)}" for line in code.splitlines())
+
+
+def _by_place(related: Sequence[Related]) -> list[Related]:
+    """Return one related location for each span, because an entry with a selector has one for each of its matches."""
+    messages: dict[tuple[str, Span], dict[str, None]] = {}
+    for other in related:
+        messages.setdefault((other.file, other.span), {})[other.message] = None
+    places = []
+    for (file, span), (first, *others) in messages.items():
+        label = "; ".join([first, *others]) if len(others) < ALIKE_SHOWN else f"{first}, among others"
+        places.append(Related(file, span, label))
+    return places
 
 
 def _by_message(related: Sequence[Related]) -> tuple[list[Related], list[list[Related]]]:
@@ -265,13 +277,15 @@ def _source(
     empty = f"{' ' * gutter} {bar}"
     lines = [empty]
     previous = snippet[0].number
-    for index, row in enumerate(snippet):
+    # The first line of a block has the key that the label means.
+    labelled = next(row for row in snippet if row.mark is not None)
+    for row in snippet:
         if row.number > previous + 1:
             lines.append(painter("." * min(3, gutter + 2), _GUTTER))
         previous = row.number
         lines.append(f"{painter(str(row.number).rjust(gutter), _GUTTER)} {bar} {row.text}")
         if row.mark is not None:
-            shown_label = label if index == len(snippet) - 1 else ""
+            shown_label = label if row is labelled else ""
             if shown_label and len(row.mark) + 1 + len(shown_label) > columns:
                 # The label does not fit beside the carets, so put it below them.
                 indent = " " * min(len(row.mark) - len(row.mark.lstrip()), max(0, columns - len(shown_label)))

@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING
 
 from momlint.base.escaping import printable
 from momlint.base.phrasing import arrow, counted, listed
+from momlint.findings import Severity
 from momlint.findings.masking import mask
-from momlint.report.causes import cause_notes
+from momlint.report.causes import cause_notes, is_undecided
 from momlint.report.closing import REQUIREMENTS_NAMED, proof_lines
 
 if TYPE_CHECKING:
@@ -25,8 +26,12 @@ WALK_SHOWN = 40
 
 
 def by_severity(report: Report) -> list[Finding]:
-    """Return the findings sorted by severity, errors first. Equal severities keep their order."""
-    return sorted(report.findings, key=lambda finding: finding.severity.rank)
+    """Return the errors, the warnings, the undecided checks and the notes. Each group keeps its order."""
+
+    def rank(finding: Finding) -> tuple[int, bool]:
+        return (Severity.WARNING.rank, True) if is_undecided(finding) else (finding.severity.rank, False)
+
+    return sorted(report.findings, key=rank)
 
 
 def verdict_lines(report: Report, requirements_named: int = REQUIREMENTS_NAMED, *, verbose: bool = True) -> list[str]:

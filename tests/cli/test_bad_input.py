@@ -153,7 +153,7 @@ def test_unreadable_paths(run: Run, folder: Path) -> None:
         ran = run("check", path)
         assert (ran.code, ran.out) == (
             2,
-            "No files were checked.\nIncomplete: no problems found, but some input could not be read.\n",
+            "No files were checked.\nIncomplete: 1 input could not be read.\n",
         )
         assert ran.err.startswith(f"momlint: error: {said}")
         # The other file is still checked.

@@ -55,7 +55,7 @@ def test_quiet_leaves_only_the_findings() -> None:
 
 def test_many_related_locations_are_counted() -> None:
     many = dataclasses.replace(
-        BLACK_HOLE, related=tuple(Related("six.mom.yaml", span(5, 5, 5, 6), f"place {i}") for i in range(8))
+        BLACK_HOLE, related=tuple(Related("six.mom.yaml", span(5, i, 5, 9), f"place {i}") for i in range(1, 9))
     )
     text = render(report(many))
     assert text.count(":::") == 5

@@ -106,6 +106,7 @@ def _mask_cause(cause: RootCause, mask_text: Callable[[str], str]) -> RootCause:
     return cause._replace(
         line=cause.line and masked(cause.line),
         help=mask_text(cause.help),
+        message=mask_text(cause.message),
         instruction=mask_text(cause.instruction),
         edits=() if has_secret else cause.edits,
         suspects=tuple(map(masked, cause.suspects)),

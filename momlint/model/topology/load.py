@@ -119,6 +119,13 @@ class LoadedTopology:
             span = inside(node, source.lines, *place.within) or span
         return source.file, span, tuple(located.via)
 
+    def locate_written(self, place: Place) -> tuple[str, Span] | None:
+        """Return the file and span of a key, or None if its entry does not have it."""
+        written = self.origins.written(place)
+        if written.path[-1] != place.path[-1] or self.documents[written.document][1].find(written.path) is None:
+            return None
+        return self.locate_entry(place)[:2]
+
     def file_of(self, place: Place) -> str:
         """Return the file that `locate` finds. This needs no nodes, which a generated document builds on demand."""
         cell = self.origins.cell_of(place) or place.setting

@@ -23,7 +23,7 @@ from momlint.model.topology.guards import Guard
 from momlint.model.topology.sharing import Sharing
 from momlint.model.topology.syntaxes import KeySyntax, Syntax
 from momlint.model.topology.takeover import Takeovers
-from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.tolerated import ElementKind, FailureLimit, ToleratedCase
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
@@ -339,6 +339,10 @@ class Topic:
         """Return the location of ``max_latency_ms``."""
         return _below(self.place, "max_latency_ms")
 
+    def latency_budget_place(self, *, has_failure: bool) -> Place:
+        """Return the key of `latency_budget` in ``max_latency_ms``. A single number has no such key."""
+        return self.latency_place.below("failure" if has_failure or self.normal_latency_ms is None else "normal")
+
 
 @dataclass(frozen=True, slots=True)
 class Colour:
@@ -407,6 +411,8 @@ class Tolerate:
     alternatives: tuple[ToleratedCase, ...] = ()
     #: The first use of each key.
     key_places: Mapping[str, Place] = field(default_factory=dict, compare=False)
+    #: The first item that states each case, or ``tolerate`` itself if that is no list.
+    case_places: Mapping[ToleratedCase, Place] = field(default_factory=dict, compare=False)
     #: The brokers that a failure may cut off, with everything that they run.
     unprotected: frozenset[int] = frozenset()
     #: The brokers that each item of ``failures.unprotected`` selects.
@@ -421,6 +427,13 @@ class Tolerate:
     def place_of(self, key: str) -> Place | None:
         """Return the place of one of its keys."""
         return self.key_places.get(key)
+
+    def place_requiring(self, failed: Sequence[tuple[ElementKind, int]]) -> Place | None:
+        """Return the key that covers some failed elements, or its case if they need several keys."""
+        for case, place in self.case_places.items():
+            if keys := case.keys_covering(failed):
+                return place.below(keys[0]) if len(keys) == 1 else place
+        return None
 
     @property
     def domain_counts(self) -> dict[str, int]:

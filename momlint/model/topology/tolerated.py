@@ -85,6 +85,17 @@ class ToleratedCase(NamedTuple):
         sites = [group for group in groups if self.sites.allows(group)]
         return self.sites.covers(sites) and self.groups.covers([group for group in groups if group not in sites])
 
+    def keys_covering(self, failed: Sequence[tuple[ElementKind, int]]) -> list[str]:
+        """Return the keys of ``tolerate`` that some failed elements need, or none if the case does not cover them."""
+        indices: dict[FailureLimit, list[int]] = {}
+        for kind, index in failed:
+            limit = {"link": self.links, "broker": self.brokers, "group": self.groups}[kind]
+            is_site = kind == "group" and self.sites.allows(index)
+            indices.setdefault(self.sites if is_site else limit, []).append(index)
+        if not all(limit.covers(own) for limit, own in indices.items()):
+            return []
+        return [f"{limit.noun}s" for limit in indices]
+
     def combinations(self, links: int, brokers: int, groups: int) -> int:
         """Count the combinations that the case covers, including the empty one, given the numbers of elements."""
         totals = {"link": links, "broker": brokers, "group": groups}

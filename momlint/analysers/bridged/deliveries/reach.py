@@ -22,11 +22,15 @@ from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
 #: The maximum number of related locations of one finding.
 _MAX_RELATED = 5
+#: A help names the ends of this many further links. Of more, it names the first and counts them all.
+_MAX_NAMED = 2
 
 #: Causes that are reported at the subscription instead of at a link.
 _AT_SUBSCRIPTION = frozenset(("renamed",))
 #: The same for topics without a declared publisher, where the subscription is as likely to be wrong as a link's filter.
 _AT_SUBSCRIPTION_IF_UNDECLARED = frozenset(("renamed", "filter", "denied"))
+#: The key of a link that each of these causes is about.
+_LINK_KEYS = {"hops": "max_hops", "demand": "demand_hops", "filter": "topics"}
 
 
 @dataclass
@@ -130,6 +134,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
         affected=affected,
         related=related,
         label=label,
+        label_place=cause.place.below(_LINK_KEYS[kind]) if kind in _LINK_KEYS else None,
         data={"topic": name, "broker": broker_name, "source": source},
         anchor=cause.place if setting else None,
         undelivered=routes,
@@ -199,8 +204,7 @@ def _all_changes(cause: _Cause) -> tuple[DeliveryChange, ...]:
         by_place.setdefault(change.place, change)
     for other in cause.missing[1:]:
         for change in (other.changes or ())[1:]:
-            if len(by_place) <= _MAX_RELATED:
-                by_place.setdefault(change.place, change)
+            by_place.setdefault(change.place, change)
     return tuple(by_place.values())
 
 
@@ -213,13 +217,18 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
     first = changes[0]
     tail, head = relay.names[first.tail], relay.names[first.head]
     topic = relay.language.text(first.topic)
-    further = _further_changes(relay, [change for change in changes[1:] if change.place != cause.place])
+    others = [change for change in changes[1:] if change.place != cause.place]
+    further = _further_changes(relay, others)
     match kind:
         case "hops":
             hop = max(message.changes[0].hop for message in cause.missing if message.changes)
             limit = counted(first.arc.max_hops or 0, "hop", "hops")
             reason = phrase("hop-limit-reached", tail=tail, head=head, hop=first.hop, limit=limit)
-            return reason, f"raise the hop limit of this link to {hop}{further}", f"at most {limit}"
+            help_ = f"raise the hop limit of this link to {hop}{further}"
+            if others and all(_is_limited_by_guard(relay, change) for change in changes):
+                most = max(hop, *(change.hop for change in others))
+                help_ = f"set `guard: {{hops: {most}}}` under `routing`, which applies to all links; or {help_}"
+            return reason, help_, f"at most {limit}"
         case "demand":
             near = counted(first.arc.demand_hops or 0, "link", "links")
             away = max(message.changes[0].away for message in cause.missing if message.changes)
@@ -262,6 +271,14 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
     )
 
 
+def _is_limited_by_guard(relay: Relay, change: DeliveryChange) -> bool:
+    """Return whether an obstacle is the hop limit of ``routing.guard``, and not one of the link or its sender."""
+    topology = relay.topology
+    own_guard = topology.brokers[change.tail].guard
+    has_own_limit = topology.links[change.arc.link].max_hops is not None or (own_guard and own_guard.hops is not None)
+    return change.kind == "hops" and not has_own_limit
+
+
 def advice_on(relay: Relay, change: DeliveryChange) -> str:
     """Return the instruction that removes one obstacle."""
     need = Need(change.head, None, "", change.place)
@@ -291,8 +308,13 @@ def _further_changes(relay: Relay, changes: Sequence[DeliveryChange]) -> str:
     """Describe the further changes that a message needs, as a suffix for the help text."""
     if not changes:
         return ""
-    ends = [f"from `{relay.names[change.tail]}` to `{relay.names[change.head]}`" for change in changes]
-    if all(change.kind == "hops" for change in changes):
+    ends = [f"from `{relay.names[change.tail]}` to `{relay.names[change.head]}`" for change in changes[:_MAX_NAMED]]
+    are_limits = all(change.kind == "hops" for change in changes)
+    if len(changes) > _MAX_NAMED:
+        links = f"{len(changes):,} more links, such as that {ends[0]}"
+        most = max(change.hop for change in changes)
+        return f", and the limits of {links}, to {most}" if are_limits else f"; also fix forwarding on {links}"
+    if are_limits:
         return ", and " + joined(
             [f"the limit {end} to {change.hop}" for end, change in zip(ends, changes, strict=True)]
         )

@@ -393,6 +393,7 @@ def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Dr
         related=picked_addresses(relay, (step.arc for step in trip.path)),
         steps=_steps(relay, trip),
         label="exceeded",
+        label_place=topic.latency_budget_place(has_failure=relay.has_failure),
         data=data,
     )
 

@@ -58,6 +58,11 @@ def _place(context: CheckContext) -> Place:
     return context.tolerate_place.entry
 
 
+def _requiring_key(context: CheckContext, tolerate: Tolerate, failed: tuple[int, ...]) -> Place | None:
+    elements = context.cutting.elements
+    return tolerate.place_requiring([(elements.kind(element), elements.index(element)) for element in failed])
+
+
 def describe_tolerance(promise: Tolerate) -> str:
     """Describe the fault-tolerance requirement, such as ``any 2 links and any broker at once``."""
     return describe_cases(promise.cases)
@@ -222,6 +227,7 @@ def _disconnection_finding(
         _place(context),
         phrase("promise-broken", how=condition, source=witness.source, destination=witness.destination),
         label=label,
+        label_place=_requiring_key(context, tolerate, failed),
         help=with_uplink_advice("add a redundant path, or lower `tolerate`", cutting.isolated_ends(failed, witness)),
         data={"promised": describe_tolerance(tolerate), "elements": witness.cut},
         # A combined failure does not supersede findings about its individual elements.
@@ -291,6 +297,7 @@ def static_route_failures(
         _place(context),
         phrase("static-route-fails", failed=context.cutting.words(failed), when=when),
         label=f"required here{others}",
+        label_place=_requiring_key(context, promise, failed),
         help=_STATIC_TABLES_HELP,
         data={"promised": describe_tolerance(promise), "failures": more + 1, **({"colours": named} if named else {})},
         witness=witness,

@@ -88,6 +88,7 @@ def _draft(context: CheckContext, late: LateTopic, *, is_normal_budget: bool) ->
         topic.latency_place,
         message,
         label=f"exceeded{context.unnamed(colour)}",
+        label_place=topic.latency_budget_place(has_failure=not is_normal_budget),
         help=_advice(context, late, (at, to), split),
         data=data,
         witness=witness,

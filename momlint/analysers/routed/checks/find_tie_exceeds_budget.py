@@ -50,8 +50,9 @@ def _draft(context: CheckContext, model: BudgetModel, budget: Budget, longest: L
     names = context.names(brokers)
     witness = Witness(context.colour_name(colour), names[0], names[-1], names, cut=context.failed_names(colour))
     advice = "raise the `cost` of one of its links"
+    has_failure = not context.without_failure[colour]
     if budget.measure == "latency":
-        milliseconds = topic.latency_budget(has_failure=not context.without_failure[colour])
+        milliseconds = topic.latency_budget(has_failure=has_failure)
         place, allowed = topic.latency_place, f"{milliseconds:.15g} ms"
         takes = f"{written(longest.length * model.unit)} ms"
         if topology.routes_by_latency:
@@ -72,6 +73,7 @@ def _draft(context: CheckContext, model: BudgetModel, budget: Budget, longest: L
         place,
         phrase("tie-exceeds-budget", topic=topic.name, allowed=allowed, source=names[0], dest=names[-1], takes=takes),
         label=f"depends on a tie{context.unnamed(colour)}",
+        label_place=topic.latency_budget_place(has_failure=has_failure) if budget.measure == "latency" else None,
         help=f"a broker may choose {arrow(names)}: {advice}",
         data={"topic": topic.name, "measure": budget.measure},
         witness=witness,

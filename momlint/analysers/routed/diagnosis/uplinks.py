@@ -188,8 +188,9 @@ class UplinkFindings:
     def _overrun(self, record: Record, example: Example) -> Draft:
         budget, witness = record.budget, self._witness(example)
         topic = self._topology.topics[budget.topic]
+        has_failure = any(example.scenario.failed)
         if budget.measure == "latency":
-            milliseconds = topic.latency_budget(has_failure=any(example.scenario.failed))
+            milliseconds = topic.latency_budget(has_failure=has_failure)
             place, allowed = topic.latency_place, f"{milliseconds:.15g} ms"
             takes = f"{written(example.length * self._model.unit)} ms"
         else:
@@ -202,6 +203,7 @@ class UplinkFindings:
             place,
             phrase("uplink-exceeds-budget", **fields),
             label=f"exceeded {self._when(example.scenario)}",
+            label_place=topic.latency_budget_place(has_failure=has_failure) if budget.measure == "latency" else None,
             help=f"{_KEEPS}, whatever its cost: shorten this path, or raise the budget",
             data={"topic": topic.name, "measure": budget.measure},
             witness=witness,

@@ -71,7 +71,7 @@ def _requirement(
 ) -> Tolerate:
     """Resolve the ``tolerate`` at `place`. `sites` holds the indices of the sites among the groups."""
     entries = []
-    cases: dict[ToleratedCase, None] = {}
+    cases: dict[ToleratedCase, Place] = {}
     key_places: dict[str, Place] = {}
     for path, entry in failures.tolerated_cases():
         entries.append(entry)
@@ -85,7 +85,7 @@ def _requirement(
             FailureLimit("site", entry.sites, frozenset(sites)),
         )
         if case.size:
-            cases[case] = None
+            cases.setdefault(case, Place(place.document, path))
     if "sites" in key_places and not sites and "brokers" not in context.incomplete:
         help_ = "add `site` to the brokers that fail together, or remove `sites`"
         context.drafts.append(Draft("MOM102", key_places["sites"], phrase("tolerate-no-sites"), help_))
@@ -102,6 +102,7 @@ def _requirement(
         drains=max(entry.drains for entry in entries),
         alternatives=tuple(cases) if has_alternatives else (),
         key_places=key_places,
+        case_places=cases,
     )
 
 

@@ -17,6 +17,7 @@ from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, r
 from momlint.model.topology.short_forms.row_doubts import remove_error_values, skipped_rows
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
+from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers
 from momlint.source.csv_table import CsvTable, WantedColumns
 from momlint.source.decoding import Text, decode, replaced_character
 from momlint.source.tables import MappingTable, Table
@@ -116,7 +117,7 @@ class TableFiles:
         problem = _encoding_error(table, text, data) if problems else None
         if not is_text:
             problem = replace(problems[0], help=_SAVE_AS_CSV)
-        if problem := problem or _syntax_error(table, text):
+        if problem := problem or _syntax_error(table, text) or _conflict(text):
             self.problems.append(replace(problem, file=file))
             return None
         if table.used.all:
@@ -157,6 +158,12 @@ def _wanted_columns(entries: Sequence[WrittenEntry]) -> WantedColumns:
         wanted.numbers.update(typed.name for typed in entry.checked.typed_variables.get(entry.place.path, ()))
         wanted.filters.update(use.variable for use in entry.uses if use.is_in_topic(entry.place))
     return wanted
+
+
+def _conflict(text: Text) -> Problem | None:
+    """Return the problem of an unfinished merge. In a table with one column, its markers would pass for rows."""
+    markers = conflict_markers(text.lines)
+    return Problem("MOM101", markers[0], phrase("conflict-markers"), CONFLICT_HELP) if len(markers) > 1 else None
 
 
 def _encoding_error(table: CsvTable, text: Text, data: bytes) -> Problem | None:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
-from typing import Final, TypeGuard
+from typing import Any, Final, TypeGuard
 
 from momlint.model.topology.validation.quick import is_null
+from momlint.model.topology.validation.single_items import items_of
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 
 #: The sections that map names to attributes.
@@ -23,8 +24,8 @@ _TWO_WAY: Final = re.compile(r"(\S+?)(?:\s*(?:<->|--)\s*|\s+-\s+|\s*,\s*|\s+)([^
 _ONE_WAY: Final = re.compile(r"(\S+?)\s*(?<!<)-?->\s*(\S+)")
 
 
-def corrected(path: Sequence[str | int], node: Node, error_type: str) -> str | None:
-    """Return the YAML that the `node` at `path` probably stands for, or None if its meaning is not clear."""
+def corrected(plain: dict[Any, Any], path: Sequence[str | int], node: Node, error_type: str) -> str | None:
+    """Return the YAML that the `node` at `path` of `plain` probably stands for, or None if that is not clear."""
     match path:
         case (str(section),) if section in _NAMED and isinstance(node, SequenceNode):
             return _mapping(section, node)
@@ -39,8 +40,9 @@ def corrected(path: Sequence[str | int], node: Node, error_type: str) -> str | N
             return f'"{{{node.entries[0].key.text}}}"'
         case ("links", int()):
             return _link(node)
-        case (*_, str(key)) if error_type == "list_type" and isinstance(node, ScalarNode) and len(path) > 1:
-            return None if is_null(node) else f"{_quoted(key)}: [{', '.join(map(_quoted, node.text.split(',')))}]"
+        case (_, *_, str(key)) if error_type == "list_type" and isinstance(node, ScalarNode) and not is_null(node):
+            items = items_of(plain, path, node)
+            return None if items is None else f"{_quoted(key)}: [{', '.join(map(_quoted, items))}]"
     return None
 
 

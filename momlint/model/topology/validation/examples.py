@@ -56,6 +56,8 @@ EXAMPLES: Final[dict[str, dict[str, str]]] = {
         "publishers": "[hub]",
         "subscribers": '["shop-*"]',
         "never": '["shop-*"]',
+        "never_others": '["*"]',
+        "tags": "[pii]",
         "arrives_as": '"eu/sales/#"',
         "durable": "true",
         "for_each": '"shop-{n}"',

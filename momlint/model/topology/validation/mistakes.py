@@ -16,6 +16,7 @@ from momlint.model.topology.validation.examples import value_help
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.model.topology.validation.other_words import advice_for_word
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
+from momlint.model.topology.validation.single_items import means_nothing
 from momlint.model.topology.validation.slots import home_of, known_fields, slot
 from momlint.model.topology.validation.unknown_keys import MeantKey, UnknownKey, meant_key
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
@@ -108,9 +109,11 @@ class Mistakes:
             )
             group: tuple[object, ...] = detail["type"], pattern, detail["loc"][-1:]
             if detail["type"] in _WRONG_SHAPES and not at_key:
-                correction = corrected(path, self.node_at(path), detail["type"])
+                correction = corrected(plain, path, self.node_at(path), detail["type"])
                 if correction is not None:
                     group, help_ = (_CORRECTED, pattern), f"write `{correction}`"
+                elif detail["type"] == "list_type" and means_nothing(self.node_at(path)):
+                    help_ = f"remove it, or {help_}"
             if len(path) > 3 and is_unquoted_variable(self.node_at(path[:-1])):
                 help_ = f'write `"{{{path[-1]}}}"` for a variable, because YAML reads bare braces as a mapping'
             groups.setdefault(group, []).append((place, message, help_))
