@@ -90,12 +90,18 @@ def claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
     """
     limit_entries(overlay.n, overlay.n)
     if not hub_routed(topology):
-        return _claims(topology, overlay)
+        covered = used_entries(overlay, overlay.pair_source, overlay.pair_dest)
+        if np.count_nonzero(~covered) >= MANY_PATHS:
+            return {"leaves": "required", **_claims(topology, overlay, covered)}
+        return _claims(topology, overlay, np.ones_like(covered))
     core = between_hubs(topology)
-    return _claims(core, build(core, routed=())[0]) | {"leaves": HUBS_ONLY}
+    overlay, _ = build(core, routed=())
+    covered = used_entries(overlay, overlay.pair_source, overlay.pair_dest)
+    return {"leaves": HUBS_ONLY, **_claims(core, overlay, covered)}
 
 
-def _claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
+def _claims(topology: Topology, overlay: Overlay, covered: NDArray[np.bool_]) -> dict[str, Any]:
+    """Return the claims about the paths that `covered` (bool[dest, loc]) marks."""
     states = States.of(topology)
     has_static_routes = any(set(row.destinations) - {row.location} for row in topology.table_rows)
     is_computed = topology.recovery_rows is None and topology.protocol == "shortest-path" and not has_static_routes
@@ -107,32 +113,30 @@ def _claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
         overlay, _ = build(topology, beyond=states.failed[overlay.colours :], routed=())
     solved = solve(overlay.n, overlay.arc_tail, overlay.arc_head, overlay.arc_cost, overlay.transit)
     intact = ~(overlay.failed_link.any(axis=1) | overlay.failed_broker.any(axis=1))
-    covered = _covered_cells(overlay)
     # No failure changes an entry that has no next hop.
     solved = replace(solved, next=np.where(covered, solved.next, NO_HOP))
     if needs_hops:
         overlay = only_entries(with_routes(overlay, *np.nonzero(covered)), covered)
-    best, healed = _distances(overlay, solved, with_hops=needs_hops)
+    best, healed = _distances(overlay, covered, solved, with_hops=needs_hops)
     # Choose the costs that the record needs. `claims.check_record` lists the cases.
     distances, walks = None, None
     everywhere = True
     if topology.recovery_rows is not None:
-        walks = _path_costs(overlay)
+        walks = _path_costs(overlay, covered)
     elif topology.protocol == "shortest-path":
         distances = best if topology.heals else _without_changes(best)
         if has_static_routes or not (topology.heals or intact.all()):
-            walks = _path_costs(overlay)
+            walks = _path_costs(overlay, covered)
     elif topology.heals:
         everywhere = bool(intact.all())
         distances = None if everywhere else best
-        walks = _intact_path_costs(overlay) if intact.any() else None
+        walks = _intact_path_costs(overlay, covered) if intact.any() else None
     else:
-        walks = _path_costs(overlay)
+        walks = _path_costs(overlay, covered)
     levels = None if walks is None else _levels(overlay, walks, best, solved, healed, everywhere=everywhere)
-    cut = _cut_pairs(overlay)
+    cut = _cut_pairs(overlay, covered)
     declared = np.arange(overlay.colours) < states.colours
     return {
-        **({} if covered.all() else {"leaves": "required"}),
         "unit": str(solved.costs.unit),
         "claims": {
             "brokers": overlay.n,
@@ -151,17 +155,13 @@ def _claims(topology: Topology, overlay: Overlay) -> dict[str, Any]:
     }
 
 
-def _covered_cells(overlay: Overlay) -> NDArray[np.bool_]:
-    """Return a mask (bool[dest, loc]) of the paths that the record covers."""
-    covered = used_entries(overlay, overlay.pair_source, overlay.pair_dest)
-    return covered if np.count_nonzero(~covered) >= MANY_PATHS else np.ones_like(covered)
-
-
-def _distances(overlay: Overlay, solved: ShortestPaths, *, with_hops: bool) -> tuple[ClaimedCosts, _Entries]:
+def _distances(
+    overlay: Overlay, covered: NDArray[np.bool_], solved: ShortestPaths, *, with_hops: bool
+) -> tuple[ClaimedCosts, _Entries]:
     """Return the shortest distances in every colour, and the next hops that change if `with_hops` is true."""
     infinite = solved.costs.infinite
     base = np.where(solved.whole >= infinite, CUT, solved.whole).reshape(-1)
-    base[~_covered_cells(overlay).reshape(-1)] = NONE
+    base[~covered.reshape(-1)] = NONE
     costs: list[_Entries] = []
     hops: list[_Entries] = []
     for healed in heal_in_batches(solved, overlay.arc_link, overlay.failed_link, overlay.failed_broker):
@@ -177,7 +177,7 @@ def _joined(parts: Sequence[_Entries]) -> _Entries:
     return np.concatenate([key for key, _ in parts]), np.concatenate([value for _, value in parts])
 
 
-def _path_costs(overlay: Overlay) -> ClaimedCosts:
+def _path_costs(overlay: Overlay, covered: NDArray[np.bool_]) -> ClaimedCosts:
     """Return the path costs along the next hops in every colour."""
     network = LinkData(overlay)
     infinite = network.costs.infinite
@@ -195,11 +195,11 @@ def _path_costs(overlay: Overlay) -> ClaimedCosts:
         failed_link=np.zeros_like(overlay.failed_link[:1]),
         failed_broker=np.zeros_like(overlay.failed_broker[:1]),
     )
-    for _, cells in _cut_cells(intact):
+    for _, cells in _cut_cells(intact, covered):
         base[cells] = CUT
     cut = [
         _changes(overlay, base, overlay.keys.in_colour(colour, cells), np.full(cells.size, CUT))
-        for colour, cells in _cut_cells(overlay)
+        for colour, cells in _cut_cells(overlay, covered)
     ]
     # If a key occurs twice, the first entry wins.
     keys, values = _joined([*cut, *changes])
@@ -207,14 +207,14 @@ def _path_costs(overlay: Overlay) -> ClaimedCosts:
     return _condensed(overlay, base, key, values[first])
 
 
-def _intact_path_costs(overlay: Overlay) -> ClaimedCosts:
+def _intact_path_costs(overlay: Overlay, covered: NDArray[np.bool_]) -> ClaimedCosts:
     """Return the path costs in normal operation only."""
     intact = replace(
         overlay.with_deltas(slice(0)),
         failed_link=np.zeros_like(overlay.failed_link[:1]),
         failed_broker=np.zeros_like(overlay.failed_broker[:1]),
     )
-    return _without_changes(replace(_path_costs(intact), bounds=np.zeros(overlay.colours + 1, np.int64)))
+    return _without_changes(replace(_path_costs(intact, covered), bounds=np.zeros(overlay.colours + 1, np.int64)))
 
 
 def _without_changes(potentials: ClaimedCosts) -> ClaimedCosts:
@@ -237,24 +237,23 @@ def _condensed(overlay: Overlay, base: NDArray[Any], key: NDArray[np.int64], val
     return ClaimedCosts(base, bounds, overlay.keys.cell_of(key), value)
 
 
-def _cut_cells(overlay: Overlay) -> Iterator[tuple[int, NDArray[np.int64]]]:
+def _cut_cells(overlay: Overlay, covered: NDArray[np.bool_]) -> Iterator[tuple[int, NDArray[np.int64]]]:
     """Yield each colour that disconnects brokers, with the (destination, broker) indices that have no path.
 
     Failed brokers are omitted, and so are the paths that the record does not cover.
     """
-    covered = _covered_cells(overlay)
     for colour, cells in disconnected_cells(overlay, np.arange(overlay.colours)):
         dest, loc = overlay.keys.split_cell(cells)
         failed = overlay.failed_broker[colour]
         yield colour, cells[covered[dest, loc] & ~(failed[dest] | failed[loc])]
 
 
-def _cut_pairs(overlay: Overlay) -> NDArray[np.int64]:
+def _cut_pairs(overlay: Overlay, covered: NDArray[np.bool_]) -> NDArray[np.int64]:
     """Count the required broker pairs that each colour disconnects while both ends are up (int64[C])."""
     needed = np.zeros(overlay.keys.cells, bool)
     needed[overlay.keys.cell(overlay.pair_dest, overlay.pair_source)] = True
     count = np.zeros(overlay.colours, np.int64)
-    for colour, cells in _cut_cells(overlay):
+    for colour, cells in _cut_cells(overlay, covered):
         count[colour] = np.count_nonzero(needed[cells])
     return count
 
