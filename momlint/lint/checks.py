@@ -154,7 +154,7 @@ def _check_topology(
     analysers = analysers_of(loaded)
     if not analysers:
         raise InternalError("no analyser accepts this topology")
-    _add_empty_requirements(result, loaded, options)
+    _add_empty_promises(result, loaded, options)
     content = loaded.content
     with listening():
         for analyser in analysers:
@@ -169,14 +169,34 @@ def _check_topology(
                 add_proof(result.proof, Proof(assumed=loaded.designed.assumed))
 
 
-def _add_empty_requirements(result: FileResult, loaded: LoadedTopology, options: Options) -> None:
+def _add_empty_promises(result: FileResult, loaded: LoadedTopology, options: Options) -> None:
+    rule_lines = {policy.file: policy.lines for policy in options.policies}
+    for draft in _empty_promises(loaded, options):
+        if (file := loaded.file_of(draft.place)) in rule_lines:
+            result.sources[file] = rule_lines[file]
+        _add_draft(result, loaded, draft, options)
+
+
+def _empty_promises(loaded: LoadedTopology, options: Options) -> Iterator[Draft]:
+    """Yield the findings about the requirements that check nothing, or less than their author means."""
     topology = loaded.topology
-    if topology is not None and (topology.topics or topology.tolerate or topology.takeover):
+    assert topology is not None
+    from momlint.model.topology.empty_values import find_empty_values
+
+    yield from find_empty_values(loaded)
+    if topology.topics or topology.tolerate or topology.takeover:
         from momlint.model.topology.empty_requirements import find_empty_requirements
 
         has_configuration = loaded.configuration is not None
-        for draft in find_empty_requirements(topology, loaded.origins, has_configuration=has_configuration):
-            _add_draft(result, loaded, draft, options)
+        yield from find_empty_requirements(topology, loaded.origins, has_configuration=has_configuration)
+    if topology.specs:
+        from momlint.analysers.temporal.premises import find_impossible_premises
+
+        yield from find_impossible_premises(topology)
+    if loaded.origins.wanted_labels or options.policies:
+        from momlint.lint.misspelt_labels import find_misspelt_labels
+
+        yield from find_misspelt_labels(loaded, options)
 
 
 def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis, options: Options) -> Outcome:

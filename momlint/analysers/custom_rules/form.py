@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.catalogue import Rule
 from momlint.base.phrasing import listed
@@ -11,6 +11,7 @@ from momlint.base.phrasing import listed
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from momlint.findings import Span
     from momlint.model.topology.resolved import Broker, Topic
 
 #: The built-in checks that a custom rule can use.
@@ -52,6 +53,15 @@ class RuleSelector:
         return " ".join(parts)
 
 
+class RuleLabel(NamedTuple):
+    """A site or a tag (`kind`) by which a rule selects brokers or topics (`section`), and its place in the file."""
+
+    section: str
+    kind: str
+    text: str
+    span: Span
+
+
 @dataclass(frozen=True, slots=True)
 class CustomRule:
     """A custom rule with its check and parameters. `topics` selects the topics, and `file` is the rule file.
@@ -71,6 +81,9 @@ class CustomRule:
     groups_fail: int = 0
     at_most: int = 0
     between_sites: bool = False
+    labels: tuple[RuleLabel, ...] = ()
+    #: The lines of `file`, for a finding about one of the `labels`.
+    lines: Sequence[str] = field(default=(), compare=False, repr=False)
 
     @property
     def code(self) -> str:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from momlint.analysers.catalogue import Rule, rule_names
-from momlint.analysers.custom_rules.form import FAMILY, CustomRule, RuleSelector
+from momlint.analysers.custom_rules.form import FAMILY, CustomRule, RuleLabel, RuleSelector
 from momlint.base.access import MEGABYTE, Access, reason
 from momlint.base.drives import is_within, relative_path
 from momlint.base.errors import UsageError
@@ -129,7 +130,7 @@ class _File:
             count += 1
             before = len(self.mistakes)
             try:
-                policy = self.policy(root)
+                policy = replace(self.policy(root), labels=tuple(_labels(root)), lines=source.lines)
             except _Wrong:
                 continue
             if len(self.mistakes) == before:
@@ -260,6 +261,19 @@ class _File:
                 raise self.wrong(node, f"`{key}` is an empty list, so it matches nothing")
             return tuple(self.text(item, key) for item in node.items)
         return (self.text(node, key),)
+
+
+def _labels(rule: Node) -> Iterator[RuleLabel]:
+    """Yield the sites and tags in the selectors of a rule."""
+    for section in ("topics", "brokers"):
+        for kind in ("site", "tag"):
+            node: Node | None = rule
+            for key in ("with", section, f"{kind}s"):
+                entry = node.get(key) if isinstance(node, MappingNode) else None
+                node = None if entry is None else entry.value
+            for item in node.items if isinstance(node, SequenceNode) else [node]:
+                if isinstance(item, ScalarNode):
+                    yield RuleLabel(section, kind, item.text, item.span)
 
 
 def _listed(words: Collection[str], conjunction: str = "and") -> str:

@@ -54,6 +54,8 @@ class BrokerIndex:
         #: The exceptions that had brokers to test, and those that removed one, as (selector, item of ``except``).
         self.tried_exceptions: set[tuple[str, str]] = set()
         self.used_exceptions: set[tuple[str, str]] = set()
+        #: The sites and tags that a selector has matched, each after its kind.
+        self.wanted_labels: set[tuple[str, str]] = set()
 
     def is_selector(self, text: str) -> bool:
         """Return whether a text is more than a name. A declared name is never a pattern."""
@@ -138,6 +140,8 @@ class BrokerIndex:
             return
         for text, shortest in texts.matches(parsed).items():
             brokers = brokers_by_text[text] if attribute else [text]
+            if attribute:
+                self.wanted_labels.add((attribute[1], text))
             for broker in brokers:
                 values = self.declared.reading(broker, text, pattern, bound, shortest)
                 if values is not None:

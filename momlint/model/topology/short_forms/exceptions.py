@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from pydantic import BaseModel
 
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import nearest
 from momlint.findings import Draft, Place
-from momlint.model.topology.sections.selector_text import CompoundSelector, LinksBetween, SelectorList
+from momlint.model.topology.label_slips import SlipIndex
+from momlint.model.topology.sections.selector_text import ATTRIBUTE, CompoundSelector, LinksBetween, SelectorList
 from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.expansion import Expansion
@@ -32,10 +33,19 @@ def report_idle_exceptions(expansion: Expansion, written: ValidatedDocument, sco
     by_place: dict[Place, str] = {}
     for path, selector in _compound_selectors(written.model, (), written):
         for index, item in enumerate(selector.excepted):
-            if (selector, item) in idle:
+            if (selector, item) in idle and not _confirms_label(item, expansion.origins.wanted_labels):
                 by_place[expansion.origins.written(expansion.place(*path, "except", index))] = item
     for place, item in by_place.items():
         expansion.checked.drafts.append(idle_exception(place, item, expansion.brokers.brokers))
+
+
+def _confirms_label(item: str, wanted_labels: Collection[tuple[str, str]]) -> bool:
+    """Return whether an exception names a site or a tag that would otherwise pass for a slip (MOM113)."""
+    attribute = ATTRIBUTE.fullmatch(item)
+    if attribute is None or attribute.groups() not in wanted_labels:
+        return False
+    kind, label = attribute.groups()
+    return SlipIndex(text for wanted_kind, text in wanted_labels if wanted_kind == kind).meant_by(label) is not None
 
 
 def _compound_selectors(

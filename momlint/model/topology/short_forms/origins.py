@@ -38,6 +38,8 @@ class Origins:
         self.broker_rows = BrokerRows({}, {})
         #: The names and selectors that match no broker because of a column that has a finding.
         self.explained: set[str] = set()
+        #: The sites and tags that some selector matches, each after its kind (``site`` or ``tag``).
+        self.wanted_labels: set[tuple[str, str]] = set()
         #: The certain repair for a finding about a column, by the finding's file and span.
         self.repairs: dict[tuple[str, Span], ColumnRepair] = {}
 

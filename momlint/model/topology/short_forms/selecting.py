@@ -78,6 +78,7 @@ def expand_selectors(
     if any(checked.has_rows for checked in documents):
         columns.report_in_bindings()
         report_missed_rows([*expansions.values()], documents, declared, scopes, columns.cells)
+    origins.wanted_labels.update(*(brokers.wanted_labels for brokers in scopes))
     for number, expansion in expansions.items():
         expansion.withdraw_explained()
         report_idle_exceptions(expansion, documents[number], scopes)

@@ -46,7 +46,8 @@ class _DesignReader(FlowReader):
         settings = self._settings[name] = {}
         if link.kind == "identity":
             settings["replication.policy.class"] = ListValue("IdentityReplicationPolicy", link.at)
-        if link.allowed is not None:
+        # With only `topics.exclude`, a flow copies all other topics.
+        if link.allowed is not None and (link.allowed or not link.denied):
             settings["topics"] = _list_of(link.allowed, link)
         if link.denied:
             settings["topics.exclude"] = _list_of(link.denied, link)

@@ -1,0 +1,188 @@
+"""MOM205: reports a specification whose premise no message meets, so that it holds in every network.
+
+The test knows the messages and the scenarios, but not the links. It assumes that a message can reach any broker, so
+``AG (loc = lobby -> colour = amber)`` is no empty promise if no message gets to the lobby.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from functools import partial
+from itertools import permutations, product
+from typing import TYPE_CHECKING, Final
+
+from momlint.analysers.temporal.formula import (
+    FALSE,
+    TRUE,
+    Atom,
+    BooleanOperation,
+    BrokerUp,
+    Formula,
+    Not,
+    TemporalOperation,
+    TopicMatches,
+    TruthValue,
+    VariableIn,
+    atoms,
+    fold,
+)
+from momlint.analysers.temporal.reading import can_check, read_spec, title
+from momlint.analysers.temporal.vocabulary import names_of, with_normal_operation
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+from momlint.model.topology.covering import covers, overlap
+from momlint.model.topology.takeover import targets_of
+
+if TYPE_CHECKING:
+    from momlint.model.topology.resolved import Topology
+
+#: With more filters than this in a premise, the test assumes that a topic can match any of them.
+_MAX_FILTERS: Final = 8
+
+
+def find_impossible_premises(topology: Topology) -> Iterator[Draft]:
+    """Yield one finding for each specification of a message's path whose premise is never met."""
+    if not can_check(topology):
+        return
+    topology = with_normal_operation(topology)
+    names = names_of(topology)
+    for spec in topology.specs:
+        match read_spec(names, spec.text, spec.logic):
+            case (formula, "overlay"):
+                premise = _premise(formula)
+            case _:
+                continue
+        if _PremiseSearch(topology, premise, has_topics=bool(_sets(formula, "topic"))).is_met():
+            continue
+        help_ = "correct the condition before `->`, or remove the specification"
+        if any(isinstance(atom, BrokerUp) for atom in atoms(premise)):
+            help_ += "; a broker is down only in the scenarios that you declare, and not in those of `tolerate`"
+        yield Draft("MOM205", spec.formula_place(), phrase("impossible-premise", title=title(spec)), help_)
+
+
+def _premise(formula: Formula) -> Formula:
+    """Return the condition without which a formula requires nothing."""
+    match formula:
+        case BooleanOperation("->", left, right):
+            return BooleanOperation("&", left, _premise(right))
+        case BooleanOperation("&", left, right):
+            return BooleanOperation("|", _premise(left), _premise(right))
+        case TemporalOperation("G" | "AG" | "EG", operand):
+            return TemporalOperation("F", _premise(operand))
+    return TRUE
+
+
+def _sets(formula: Formula, variable: str) -> list[frozenset[int]]:
+    """Return the sets with which a formula compares a variable."""
+    return [atom.values for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == variable]
+
+
+def _given(formula: Formula, variable: str, value: int) -> Formula:
+    """Simplify a formula for one value of a variable."""
+
+    def known(atom: Atom) -> Atom:
+        if isinstance(atom, VariableIn) and atom.variable == variable:
+            return TruthValue(value in atom.values)
+        return atom
+
+    return fold(formula, known)
+
+
+def _with_failed(atom: Atom, failed: frozenset[int]) -> Atom:
+    return TruthValue(atom.broker not in failed) if isinstance(atom, BrokerUp) else atom
+
+
+def _with_matches(atom: Atom, matches: Mapping[str, bool]) -> Atom:
+    return TruthValue(matches[atom.filter]) if isinstance(atom, TopicMatches) else atom
+
+
+class _PremiseSearch:
+    """Looks for a scenario and a message that may meet a premise. With `has_topics`, only those of ``topics`` count."""
+
+    def __init__(self, topology: Topology, premise: Formula, *, has_topics: bool) -> None:
+        self._topology = topology
+        self._premise = premise
+        self._has_topics = has_topics
+        self._brokers = [number for number, broker in enumerate(topology.brokers) if broker.part_of is None]
+        self._named = {variable: _sets(premise, variable) for variable in ("src", "dest", "loc")}
+        self._locations = self._unlike(self._brokers, "loc")
+
+    def is_met(self) -> bool:
+        """Return whether the premise may be true of some message."""
+        for in_scenario, failed in self._scenarios():
+            for for_topic, publishers, subscribers in self._topics(in_scenario):
+                dests = self._unlike(subscribers, "dest")
+                for (source, start), dest in product(self._starts(publishers, failed), dests):
+                    if True in self._values(_given(_given(for_topic, "src", source), "dest", dest), start):
+                        return True
+        return False
+
+    def _scenarios(self) -> set[tuple[Formula, frozenset[int]]]:
+        """Return what remains of the premise in each scenario, with the failed brokers if they can move its start."""
+        topology, remaining = self._topology, set()
+        failures = [colour.failed_brokers for colour in topology.colours] if topology.colours_declared else [()]
+        for colour, failed in enumerate(map(frozenset, failures)):
+            formula = fold(_given(self._premise, "colour", colour), partial(_with_failed, failed=failed))
+            if formula != FALSE:
+                remaining.add((formula, failed if topology.takeover and self._named["loc"] else frozenset()))
+        return remaining
+
+    def _topics(self, formula: Formula) -> Iterator[tuple[Formula, Iterable[int], Iterable[int]]]:
+        """Yield what remains of a formula for each kind of topic, with its publishers and subscribers."""
+        if not self._has_topics:
+            for for_topic in self._for_matching_filters(formula):
+                yield for_topic, self._brokers, self._brokers
+            return
+        for number, topic in enumerate(self._topology.topics):
+            if (for_topic := _given(formula, "topic", number)) != FALSE:
+                yield for_topic, topic.publishers, topic.subscribers + topic.wildcard_subscribers
+
+    def _for_matching_filters(self, formula: Formula) -> set[Formula]:
+        """Return what remains of a formula for each set of its filters that one topic may match."""
+        filters = sorted({atom.filter for atom in atoms(formula) if isinstance(atom, TopicMatches)})
+        if len(filters) > _MAX_FILTERS:
+            return {formula}
+        syntax, pairs = self._topology.syntax, list(permutations(filters, 2))
+        disjoint = [pair for pair in pairs if not overlap(*pair, syntax)]
+        nested = [pair for pair in pairs if covers(*pair, syntax)]
+        remaining = set()
+        for values in product((False, True), repeat=len(filters)):
+            matches = dict(zip(filters, values, strict=True))
+            if any(matches[first] and matches[second] for first, second in disjoint):
+                continue
+            if all(matches[wide] or not matches[narrow] for wide, narrow in nested):
+                remaining.add(fold(formula, partial(_with_matches, matches=matches)))
+        return remaining
+
+    def _likeness(self, broker: int, variable: str) -> tuple[bool, ...]:
+        return tuple(broker in values for values in self._named[variable])
+
+    def _unlike(self, brokers: Iterable[int], variable: str) -> list[int]:
+        """Return one of each kind of broker that the premise tells apart as the value of a variable."""
+        return list({self._likeness(broker, variable): broker for broker in brokers}.values())
+
+    def _starts(self, publishers: Iterable[int], failed: frozenset[int]) -> list[tuple[int, int]]:
+        """Return one of each kind of publisher, with the broker at which its messages start."""
+        starts = {}
+        for home in publishers:
+            servers = home, *targets_of(self._topology.takeover, home, "publishers")
+            start = next((server for server in servers if server not in failed), home)
+            starts[self._likeness(home, "src"), self._likeness(start, "loc")] = home, start
+        return list(starts.values())
+
+    def _values(self, formula: Formula, location: int) -> set[bool]:
+        """Return the truth values that a formula may have while a message is at a broker."""
+        match formula:
+            case TruthValue(value):
+                return {value}
+            case VariableIn("loc", brokers):
+                return {location in brokers}
+            case Not(operand):
+                return {not value for value in self._values(operand, location)}
+            case BooleanOperation(operator, left, right):
+                pairs = product(self._values(left, location), self._values(right, location))
+                operations = (BooleanOperation(operator, *map(TruthValue, pair)) for pair in pairs)
+                return {fold(operation, lambda atom: atom) == TRUE for operation in operations}
+            case TemporalOperation(_, operand, None):
+                return set().union(*(self._values(operand, later) for later in self._locations))
+        return {False, True}
