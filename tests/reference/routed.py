@@ -117,6 +117,7 @@ class RoutedNetwork:
         # Many messages share a failure and a destination.
         self.working, self.reachable, self.distances = cache(self.working), cache(self.reachable), cache(self.distances)
         self.next_hops, self.paths = cache(self.next_hops), cache(self.paths)
+        self.configured_hops, self.faults = cache(self.configured_hops), cache(self.faults)
 
     # -- Links and failures ------------------------------------------------------------------------------------------
 
@@ -164,6 +165,10 @@ class RoutedNetwork:
         declared = [Scenario(failed, name) for name, failed in self.colours.items()]
         others = {NORMAL.failed, *self.tolerated}.difference(self.colours.values())
         return declared + [Scenario(failed) for failed in sorted(others, key=sorted)]
+
+    def declared_scenarios(self):
+        """Return normal operation and the colours, without the other tolerated failures."""
+        return [scenario for scenario in self.scenarios() if scenario.colour is not None or scenario == NORMAL]
 
     def working(self, failed, closed=frozenset()):
         """Return the arcs that a failure leaves, without the `closed` ones."""

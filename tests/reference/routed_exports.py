@@ -18,26 +18,32 @@ from momlint.analysers.solving import nusmv
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios
 from tests.reference.routed_generator import add_random_colour, features_of
-from tests.reference.routed_series import Outcome, checked, command, differences, run_series, text_of, topology_of
-from tests.reference.routed_specs import random_formula, spec_result, written
+from tests.reference.routed_series import (
+    Outcome,
+    checked,
+    command,
+    differences,
+    results_of_policies,
+    run_series,
+    text_of,
+    topology_of,
+)
+from tests.reference.routed_specs import random_spec
 
 _SPECS = 4
 
 
 def with_specs(seed):
-    """Return the topology of a seed with specifications instead of budgets, and their formulas."""
+    """Return the topology of a seed with specifications instead of budgets."""
     rng, topology = Random(f"exports {seed}"), topology_of(seed)
     if rng.random() < 0.5:
         add_random_colour(rng, topology)
     for entry in topology.get("topics", {}).values():
         entry.pop("max_hops", None)
         entry.pop("max_latency_ms", None)
-    formulas, specs = {}, []
+    specs = [random_spec(rng, RoutedNetwork(topology), f"spec{number}") for number in range(_SPECS)]
     # NuSMV answers the CTL formulas first.
-    for number, logic in enumerate(sorted(rng.choices(["ctl", "ltl"], k=_SPECS))):
-        formula = formulas[f"spec{number}"] = random_formula(rng, RoutedNetwork(topology))
-        specs.append({"name": f"spec{number}", logic: written(rng, formula, logic)})
-    return topology | {"specs": specs}, formulas
+    return topology | {"specs": sorted(specs, key=lambda spec: "ltl" in spec)}
 
 
 def answers_of_nusmv(model, colours):
@@ -76,18 +82,9 @@ def answers_of_z3(script, colours):
     return {colour: colour not in failing for colour in colours}
 
 
-def results_of_specs(report, names):
-    """Return ``holds``, ``fails`` or ``doubted`` for each specification."""
-    results = dict.fromkeys(names, "holds")
-    for finding in report.findings:
-        if finding.code == "MOM701":
-            results[finding.data["specification"]] = "fails" if finding.severity == "error" else "doubted"
-    return results
-
-
 def compare(seed):
     """Export one random topology. Return whether it delivers in every colour, and the answers that differ."""
-    topology, formulas = with_specs(seed)
+    topology = with_specs(seed)
     network = RoutedNetwork(topology)
     delivers = {}
     for scenario in declared_scenarios(network):
@@ -98,18 +95,18 @@ def compare(seed):
         model, script = (command("render", file, "--to", language).out for language in ("smv", "smt2"))
     by_nusmv, true_specs = answers_of_nusmv(model, list(delivers))
     report = checked(topology, "auto", is_reduced=seed % 4 == 0)
-    results = results_of_specs(report, formulas)
+    results = results_of_policies(topology, report)
 
-    wrong = differences(topology, report, has_false_spec=set(results.values()) != {"holds"})
+    wrong = differences(topology, report)
     for solver, answers in (("NuSMV", by_nusmv), ("z3", answers_of_z3(script, list(delivers)))):
         wrong += (f"{solver} is wrong about {colour}" for colour in delivers if answers[colour] != delivers[colour])
-    for (name, formula), is_true in zip(formulas.items(), true_specs, strict=True):
-        if (expected := spec_result(network, formula)) != results[name] or is_true != (expected == "holds"):
-            wrong.append(f"{name}: the reference says {expected}, check {results[name]} and NuSMV {is_true}")
+    for (name, result), is_true in zip(results.items(), true_specs, strict=True):
+        if is_true != (result == "holds"):
+            wrong.append(f"{name}: {result}, but NuSMV says {is_true}")
     label = "delivers" if all(delivers.values()) else "loses"
     label += "".join(f", {count} {result}" for result, count in sorted(Counter(results.values()).items()))
     return Outcome(label, wrong, features_of(topology))
 
 
 if __name__ == "__main__":
-    sys.exit(run_series(compare, __doc__.splitlines()[0], lambda seed: with_specs(seed)[0]))
+    sys.exit(run_series(compare, __doc__.splitlines()[0], with_specs))

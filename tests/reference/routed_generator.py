@@ -382,8 +382,8 @@ def renamed(value, names):
     """Return a copy of some data in which the `names` are replaced, also in directions such as ``a->b``."""
     if isinstance(value, dict):
         return {renamed(key, names): renamed(item, names) for key, item in value.items()}
-    if isinstance(value, list):
-        return [renamed(item, names) for item in value]
+    if isinstance(value, list | tuple):
+        return type(value)(renamed(item, names) for item in value)
     if isinstance(value, str):
         return "->".join(names.get(part, part) for part in value.split("->"))
     return value
@@ -392,7 +392,8 @@ def renamed(value, names):
 def with_other_names(rng, topology):
     """Return a copy whose brokers have other names. They are awkward in YAML, unless a pattern needs their prefix."""
     brokers = list(topology["brokers"])
-    if "s*" in str(topology) or "h*" in str(topology):
+    # A formula cannot quote the name in `broker.state`.
+    if "s*" in str(topology) or "h*" in str(topology) or "'up'" in str(topology.get("specs")):
         names = [
             f"{name[0]}-{position}" for name, position in zip(brokers, rng.sample(range(99), len(brokers)), strict=True)
         ]

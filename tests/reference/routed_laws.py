@@ -8,8 +8,26 @@ from copy import deepcopy
 from random import Random
 
 from tests.reference.routed import ROLES, RoutedNetwork
-from tests.reference.routed_generator import add_random_colour, tolerate_more, with_other_names
-from tests.reference.routed_series import Outcome, checked, results_of, run_series, topology_of
+from tests.reference.routed_generator import add_random_colour, elements_of, tolerate_more, with_other_names
+from tests.reference.routed_rules import new_rule
+from tests.reference.routed_series import (
+    Outcome,
+    checked,
+    command,
+    configuration_of,
+    results_of,
+    results_of_policies,
+    run_series,
+    text_of,
+    topology_with_policies,
+)
+
+_UNORDERED = "topics", "groups", "specs", "tables", "colours", "tolerate", "takeover", "unprotected", "recovery"
+
+
+def _all_results(topology, report):
+    """Return the result of each entry of `topics`, each specification and each custom rule."""
+    return results_of(report) | results_of_policies(topology, report)
 
 
 def _publish_more(rng, topology):
@@ -39,7 +57,7 @@ def more_never_helps(rng, topology, report):
     if new.unprotected and (new.tolerated - old.tolerated) & set(new.colours.values()):
         return  # `unprotected` now applies to a colour.
     larger = checked(more)
-    before, after = results_of(report), results_of(larger)
+    before, after = _all_results(topology, report), _all_results(more, larger)
     for topic, result in before.items():
         if (result == "fails" != after[topic]) or (result != "holds" == after[topic]):
             yield f"after {change.__name__}, {topic} {after[topic]} instead of {result}"
@@ -64,7 +82,7 @@ def _reordered(rng, topology):
     for table, rows in topology["routing"].get("tables", {}).items():
         topology["routing"]["tables"][table] = shuffled(rows)
     for section in (topology, topology["routing"], failures):
-        for key in ("topics", "groups", "tables", "colours", "tolerate", "takeover", "unprotected", "recovery"):
+        for key in _UNORDERED:
             if key in section:
                 section[key] = shuffled(section[key])
     return shuffled(topology)
@@ -94,7 +112,7 @@ def irrelevance(rng, topology, report):
     other = checked(changed)
     if report.verdict.status != other.verdict.status:
         yield f"irrelevant changes turn {report.verdict.status} into {other.verdict.status}"
-    before, after = results_of(report), results_of(other)
+    before, after = _all_results(topology, report), _all_results(changed, other)
     if not before.items() <= after.items():
         yield f"irrelevant changes turn {before} into {after}"
 
@@ -129,19 +147,112 @@ def spelling(rng, topology, report):
     if not kept:
         del entry["publishers"]
     other = checked(changed)
-    before, after = results_of(report), results_of(other)
+    before, after = _all_results(topology, report), _all_results(changed, other)
     if report.verdict.status != other.verdict.status or not before.items() <= after.items():
         yield f"{report.verdict.status} and {before} become {other.verdict.status} and {after}"
 
 
-LAWS = spelling, more_never_helps, irrelevance, size, no_silent_doubt
+def breaking_never_helps(rng, topology, report):
+    """Yield the required routes that go when a link is removed or reversed."""
+    broken = deepcopy(topology)
+    link = rng.choice(broken["links"])
+    is_named = f"'{link['id']}'" in str((broken["failures"], broken.get("groups")))
+    if not is_named and rng.random() < 0.5:
+        broken["links"].remove(link)
+    else:
+        link["to"], link["from"] = link.pop("between", None) or (link["from"], link["to"])
+        link.update({key: 1 for key, value in link.items() if isinstance(value, dict)})
+    other = checked(broken)
+    before, after = ({entry.topic: entry.routes for entry in found.verdict.requirements} for found in (report, other))
+    if before != after or report.summary.pairs != other.summary.pairs:
+        yield f"breaking {link['id']} turns the routes {before} into {after}"
 
 
-def broken_laws(seed):
-    """Return the status of one random topology, and how it breaks the laws."""
-    rng, topology = Random(f"laws {seed}"), topology_of(seed)
+def _budgets_as_rules(topology, report):
+    """Yield a rule for each `max_hops`, with the results that are at least as bad as that of the budget."""
+    for name, entry in topology.get("topics", {}).items():
+        if "max_hops" not in entry:
+            continue
+        severities = set()
+        for finding in report.findings:
+            is_about_hops = finding.code == "MOM602" or finding.data.get("measure") == "hops"
+            if is_about_hops and finding.data["topic"] == name:
+                severities.add(finding.severity)
+        if severities:
+            parameters = {"topics": {"names": [name]}, "at_most": entry["max_hops"]}
+            yield "hops-within", parameters, {"fails"} if "error" in severities else {"fails", "doubted"}
+
+
+def _tolerance_as_rules(topology, report):
+    """Yield a rule for the topics that a tolerated failure disconnects, if a rule can state `tolerate`."""
+    case = topology["failures"].get("tolerate")
+    cases = case if isinstance(case, list) else [case]
+    if len(cases) != 1 or not cases[0] or not cases[0].keys() <= {"links", "brokers", "groups"}:
+        return
+    for finding in report.findings:
+        if finding.code in ("MOM502", "MOM510"):
+            names = list(finding.affected.topics) if finding.affected else []
+            yield "survives", cases[0] | ({"topics": {"names": names}} if names else {}), {"fails"}
+
+
+def _missed_by_rules(topology, report):
+    equivalents = [*_budgets_as_rules(topology, report), *_tolerance_as_rules(topology, report)]
+    if not equivalents:
+        return
+    changed = deepcopy(topology)
+    for entry in changed.get("topics", {}).values():
+        entry.pop("max_hops", None)
+    changed["rules"] = [new_rule(number, *rule[:2]) for number, rule in enumerate(equivalents)]
+    results = results_of_policies(changed, checked(changed))
+    for rule, (*_, expected) in zip(changed["rules"], equivalents, strict=True):
+        if results[rule["code"]] not in expected:
+            yield f"{rule['check']} with {rule['with']} {results[rule['code']]}, unlike its entry"
+
+
+def _hidden_by_colour(rng, topology):
+    if "recovery" in topology["failures"]:
+        return  # Recovery tables apply only in their colours.
+    plain = deepcopy(topology) | {"failures": {}}
+    plain["specs"] = [spec for spec in plain.get("specs", ()) if "'colour'" not in str(spec)]
+    before = _all_results(plain, checked(plain))
+    if set(before.values()) == {"holds"}:
+        return
+    coloured = plain | {"failures": {"colours": {"amber": rng.sample(elements_of(plain), 1)}}}
+    after = _all_results(coloured, checked(coloured))
+    for name, result in before.items():
+        if (result == "fails" != after[name]) or (result != "holds" == after[name]):
+            yield f"beside a colour, {name} {after[name]} instead of {result}"
+
+
+def one_scope(rng, topology, report):
+    """Yield the faults that an equivalent rule misses, and those of normal operation that a colour hides."""
+    yield from _missed_by_rules(topology, report)
+    yield from _hidden_by_colour(rng, topology)
+
+
+def exit_code(rng, topology, report):
+    """Yield the exit code if a promise is refuted, and the code is not 1 with the default settings."""
+    if "fails" not in _all_results(topology, report).values():
+        return
+    with configuration_of(topology) as config:
+        file = config.with_name("topology.yaml")
+        file.write_text(text_of(topology))
+        code = command("check", "--no-cache", "--quiet", file).code
+    if code != 1:
+        yield f"a refuted promise gives the exit code {code}"
+
+
+LAWS = spelling, more_never_helps, irrelevance, size, no_silent_doubt, breaking_never_helps, one_scope, exit_code
+
+
+def broken_laws(seed, laws=LAWS):
+    """Return the status of one random topology, and how it breaks some laws."""
+    topology = topology_with_policies(seed)
     report = checked(topology)
-    broken = [f"{law.__name__}: {breach}" for law in LAWS for breach in law(rng, topology, report)]
+    broken = []
+    for law in laws:
+        rng = Random(f"{law.__name__} {seed}")
+        broken += [f"{law.__name__}: {breach}" for breach in law(rng, topology, report)]
     return Outcome(str(report.verdict.status), broken)
 
 

@@ -6,14 +6,18 @@ python -m tests.reference.routed_series --count 0 --log FILE    # sums up an ear
 """
 
 import argparse
+import gc
 import io
 import json
 import sys
 from collections import Counter
-from contextlib import nullcontext, redirect_stderr, redirect_stdout
+from contextlib import contextmanager, nullcontext, redirect_stderr, redirect_stdout
+from functools import lru_cache
 from itertools import combinations
 from pathlib import Path
 from random import Random
+from tempfile import TemporaryDirectory
+from textwrap import indent
 from typing import NamedTuple
 from unittest.mock import patch
 
@@ -21,13 +25,22 @@ import yaml
 
 import momlint
 from momlint.cli import main
-from tests.reference.routed import REFUTING, RoutedNetwork, Scenario
+from tests.reference.routed import ALL_PAIRS, REFUTING, RoutedNetwork, Scenario
 from tests.reference.routed_generator import (
     FEATURES,
     add_overridden_keys,
     exposed_topology,
     features_of,
     random_topology,
+)
+from tests.reference.routed_rules import add_tags, random_rule, rule_result
+from tests.reference.routed_specs import (
+    formula_of,
+    has_impossible_premise,
+    holds_on_any_path,
+    random_spec,
+    spec_result,
+    written_spec,
 )
 from tests.support.commands import Ran
 from tests.support.reductions import forced_reductions
@@ -40,8 +53,10 @@ _ENGINES = "auto", "graph", "auto", "graph", "auto", "graph", "smt"
 
 
 def text_of(topology):
-    """Write a topology as YAML, with one line for each link, topic and row."""
-    sections = {key: value for key, value in topology.items() if value}
+    """Write a topology as YAML, with one line for each link, topic and row. Its `rules` have their own file."""
+    sections = {key: value for key, value in topology.items() if value and key != "rules"}
+    if "specs" in sections:
+        sections["specs"] = [written_spec(spec) for spec in sections["specs"]]
     return yaml.dump(sections, Dumper=_Dumper, sort_keys=False, default_flow_style=None, width=1000)
 
 
@@ -55,10 +70,25 @@ def without_root_causes():
     return patch("momlint.lint.causes.search._MAX_CAUSES", 0)
 
 
+def _rules_text(topology):
+    return yaml.dump_all(topology.get("rules", ()), Dumper=_Dumper, sort_keys=False, default_flow_style=None)
+
+
+@contextmanager
+def configuration_of(topology):
+    """Write a configuration file with the custom rules of a topology, in a temporary folder."""
+    with TemporaryDirectory() as folder:
+        file = Path(folder, "momlint.toml")
+        file.write_text('rules = ["rules.yaml"]' if topology.get("rules") else "")
+        file.with_name("rules.yaml").write_text(_rules_text(topology))
+        yield file
+
+
 def checked(topology, engine="graph", *, is_reduced=False):
     """Return the report of `check`."""
-    with forced_reductions() if is_reduced else nullcontext(), without_root_causes():
-        return momlint.check_text(text_of(topology), "topology.yaml", engine=engine)
+    reductions = forced_reductions() if is_reduced else nullcontext()
+    with reductions, without_root_causes(), configuration_of(topology) as config:
+        return momlint.check_text(text_of(topology), "topology.yaml", engine=engine, config=config)
 
 
 def command(*arguments):
@@ -73,7 +103,8 @@ def results_of(report):
     """Return ``holds``, ``fails``, ``doubted`` or ``undecided`` for each entry of `topics`."""
     results = {}
     for entry, proof in zip(report.verdict.requirements, report.proof.requirements, strict=True):
-        codes = {finding.code for finding in entry.findings} - _ABOUT_FORM
+        # Each custom rule has its own result.
+        codes = {finding.code for finding in entry.findings if finding.code.startswith("MOM")} - _ABOUT_FORM
         if entry.state == "fails":
             results[entry.topic] = "fails"
         elif proof.undecided:
@@ -85,6 +116,17 @@ def results_of(report):
     return results
 
 
+def results_of_policies(topology, report):
+    """Return ``holds``, ``fails`` or ``doubted`` for each specification and each custom rule."""
+    names = [spec["name"] for spec in topology.get("specs", ())] + [rule["code"] for rule in topology.get("rules", ())]
+    results = dict.fromkeys(names, "holds")
+    for finding in report.findings:
+        name = finding.data["specification"] if finding.code == "MOM701" else finding.code
+        if name in results and results[name] != "fails":
+            results[name] = "fails" if finding.severity == "error" else "doubted"
+    return results
+
+
 def expected_result(faults):
     """Return the result of a requirement with some faults."""
     if faults & REFUTING:
@@ -92,13 +134,15 @@ def expected_result(faults):
     return "doubted" if faults else "holds"
 
 
-def differences(topology, report, *, has_false_spec=False):
+def differences(topology, report):
     """Return what a report gets wrong."""
     network = RoutedNetwork(topology)
-    faults = network.faults()
+    faults, policies = network.faults(), results_of_policies(topology, report)
     return [
         *_wrong_results(network, faults, report),
-        *_wrong_status(network, faults | ({None: {"spec"}} if has_false_spec else {}), report),
+        *_wrong_specs(topology, network, policies, report),
+        *_wrong_custom_rules(topology, network, policies, report),
+        *_wrong_status(network, faults, set(policies.values()) - {"holds"}, report),
         *_wrong_rules(network, faults, report),
         *_wrong_witnesses(network, report),
         *_needed_items(topology, faults, report),
@@ -122,13 +166,36 @@ def _wrong_results(network, faults, report):
             yield f"{topic}: {result}, but the reference finds {sorted(faults[topic])}"
 
 
-def _wrong_status(network, faults, report):
+def _wrong_specs(topology, network, results, report):
+    lines = text_of(topology).splitlines()
+    empty_lines = [lines[finding.span.start.line - 1] for finding in report.findings if finding.code == "MOM205"]
+    for spec in topology.get("specs", ()):
+        name, formula = spec["name"], formula_of(spec)
+        if (expected := spec_result(network, formula)) != results[name]:
+            yield f"{name}: {results[name]}, but the reference says {expected}"
+        if any(f"name: {name}," in line for line in empty_lines):
+            if not holds_on_any_path(network, formula):
+                yield f"MOM205 calls {name} empty"
+        elif has_impossible_premise(network, formula):
+            yield f"MOM205 is missing for {name}"
+
+
+def _wrong_custom_rules(topology, network, results, report):
+    for rule in topology.get("rules", ()):
+        code, (expected, topics) = rule["code"], rule_result(network, rule)
+        if expected != results[code]:
+            yield f"{code} ({rule['check']}): {results[code]}, but the reference says {expected}"
+        elif _topics_named(report, code) != topics - {ALL_PAIRS}:
+            yield f"{code} names {sorted(_topics_named(report, code))}, and the reference {sorted(topics)}"
+
+
+def _wrong_status(network, faults, broken_policies, report):
     codes, status = {finding.code for finding in report.findings}, report.verdict.status
-    all_faults = network.file_faults().union(*faults.values())
+    all_faults = network.file_faults().union(broken_policies, *faults.values())
     is_proved = status == "proved"
     # MOM304 and MOM403 are errors even if no message uses their rows.
     may_lack_proof = not codes.isdisjoint({*_ABOUT_FORM, "MOM304", "MOM403"})
-    must_fail = all_faults & REFUTING
+    must_fail = all_faults & {*REFUTING, "fails"}
     if (is_proved if all_faults else not (is_proved or may_lack_proof)) or (must_fail and status != "failed"):
         yield f"{status}, but the reference finds {sorted(all_faults)}"
 
@@ -193,6 +260,20 @@ def topology_of(seed):
     return topology
 
 
+@lru_cache(maxsize=1)
+def topology_with_policies(seed):
+    """Return the topology of a seed. Two in three also get specifications, custom rules or both. Do not modify it."""
+    rng, topology = Random(f"policies {seed}"), topology_of(seed)
+    if rng.random() < 0.45:
+        add_tags(rng, topology)
+        network = RoutedNetwork(topology)
+        topology["rules"] = [random_rule(rng, network, number) for number in range(1, rng.choice([2, 2, 3]))]
+    if rng.random() < 0.4:
+        network = RoutedNetwork(topology)
+        topology["specs"] = [random_spec(rng, network, f"spec{number}") for number in range(rng.choice([1, 1, 2]))]
+    return topology
+
+
 class Outcome(NamedTuple):
     """The result of one seed: a `label` to count, what is `wrong`, and the `features` that its file has."""
 
@@ -203,7 +284,7 @@ class Outcome(NamedTuple):
 
 def compare(seed):
     """Check one random topology. Return its status, and what the report gets wrong."""
-    topology = topology_of(seed)
+    topology = topology_with_policies(seed)
     report = checked(topology, _ENGINES[seed % len(_ENGINES)], is_reduced=seed % 4 == 0)
     features = features_of(topology)
     label = f"{'sound' if RoutedNetwork(topology).is_sound() else 'faulty'}, {report.verdict.status}"
@@ -212,7 +293,7 @@ def compare(seed):
     return Outcome(label, differences(topology, report), features)
 
 
-def run_series(compare_seed, description, topology_of_seed=topology_of):
+def run_series(compare_seed, description, topology_of_seed=topology_with_policies):
     """Run a series from the command line. `compare_seed` returns an `Outcome`."""
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--first", type=int, default=0, help="the first seed")
@@ -221,8 +302,10 @@ def run_series(compare_seed, description, topology_of_seed=topology_of):
     parser.add_argument("--log", type=Path, help="keep each result in this file, and skip the seeds that it has")
     arguments = parser.parse_args()
     if arguments.show is not None:
-        sys.stdout.write(text_of(topology_of_seed(arguments.show)))
+        topology = topology_of_seed(arguments.show)
+        sys.stdout.write(text_of(topology) + indent(_rules_text(topology), "# "))
         return 0
+    gc.set_threshold(50_000)  # The command line and the tests also collect garbage seldom.
     outcomes = {}
     if arguments.log is not None and arguments.log.exists():
         lines = map(json.loads, arguments.log.read_text().splitlines())

@@ -1,12 +1,12 @@
 """Extends the routed reference and its generator to specifications of a message's path. It imports nothing of momlint.
 
-A formula is a tuple of an operator and its operands. An atom is ``("in", variable, names)``, ``("same", left, right)``
-or ``("up", broker)``. A formula must hold on each path by itself, so CTL and LTL differ only in their spelling.
+A formula is a tuple of an operator and its operands. An atom is ``("in", variable, names)``, ``("same", left, right)``,
+``("up", broker)`` or ``("normal",)``. A formula must hold on each path by itself, so CTL and LTL differ only in their
+spelling.
 """
 
-from itertools import product
-
-from tests.reference.routed import NORMAL, Scenario
+from itertools import permutations, product
+from random import Random
 
 _CONNECTIVES = {"&": lambda left, right: left and right, "|": lambda left, right: left or right}
 _CONNECTIVES["->"] = lambda left, right: right or not left
@@ -26,6 +26,8 @@ def holds(formula, message, brokers):
         return message[operands[0]] in operands[1]
     if operator == "up":
         return operands[0] not in message["failed"]
+    if operator == "normal":
+        return not message["failed"]
     if operator == "same":
         # Compared with `loc`, `src` and `dest` stand for the brokers that serve their clients.
         return (
@@ -51,26 +53,51 @@ def _rest(brokers):
     return brokers[1:] or brokers
 
 
-def spec_result(network, formula):
-    """Return ``holds``, ``fails``, or ``doubted`` if only another way to break a tie violates a formula."""
+def _messages(network, formula):
+    """Yield each message that a formula covers, with its scenario. Specifications omit tolerated failures."""
     routes = [(None, *pair) for pair in product(network.brokers, repeat=2)]
     if any(part[:2] == ("in", "topic") for part in _parts(formula)):
         routes = network.routes()
-    scenarios = [Scenario(failed, name) for name, failed in network.colours.items()] or [NORMAL]
-    result = "holds"
-    for (failed, colour), (topic, source, dest) in product(scenarios, routes):
+    for scenario, (topic, source, dest) in product(network.declared_scenarios(), routes):
+        failed = scenario.failed
         # Clients without a working failover target stay at their failed broker.
         start = network.server(failed, source, "publishers") or source
         goal = network.server(failed, dest, "subscribers") or dest
-        message = {"src": source, "dest": dest, "topic": topic, "colour": colour, "failed": failed}
-        message["servers"] = {"src": start, "dest": goal}
-        for closed in network.unused_uplinks(failed, start, goal):
-            paths = network.paths(Scenario(failed, colour), start, goal, closed)
+        message = {"src": source, "dest": dest, "topic": topic, "colour": scenario.colour, "failed": failed}
+        yield scenario, message | {"servers": {"src": start, "dest": goal}}
+
+
+def spec_result(network, formula):
+    """Return ``holds``, ``fails``, or ``doubted`` if only another way to break a tie violates a formula."""
+    result = "holds"
+    for scenario, message in _messages(network, formula):
+        if network.recovery and scenario.colour is None:
+            continue  # The brokers have no table to follow.
+        start, goal = message["servers"].values()
+        for closed in network.unused_uplinks(scenario.failed, start, goal):
+            paths = network.paths(scenario, start, goal, closed)
             first, *tied = (holds(formula, message, path.brokers) for path in paths)
             if not first:
                 return "fails"
             result = result if all(tied) else "doubted"
     return result
+
+
+def has_impossible_premise(network, formula):
+    """Return whether no message meets the premise of an implication, which is about the start of its path."""
+    messages = (message for _, message in _messages(network, formula))
+    return not any(holds(formula[1], message, (message["servers"]["src"],)) for message in messages)
+
+
+def holds_on_any_path(network, formula):
+    """Return whether a formula holds on all paths of at most two hops, whatever the links are."""
+    for _, message in _messages(network, formula):
+        start = message["servers"]["src"]
+        others = [name for name in network.brokers if name != start]
+        for hops in (0, 1, 2):
+            if not all(holds(formula, message, (start, *onward)) for onward in permutations(others, hops)):
+                return False
+    return True
 
 
 def random_formula(rng, network):
@@ -80,10 +107,14 @@ def random_formula(rng, network):
     scope = ("&", ("in", "src", rng.sample(brokers, 1)), ("in", "dest", rng.sample(brokers, rng.choice([1, 1, 2]))))
     if network.topics and not any("/" in name or name == "again" for name in network.topics) and rng.random() < 0.4:
         scope = ("in", "topic", [route.topic])
-    if network.colours and rng.random() < 0.5:
-        scope = ("&", scope, ("in", "colour", rng.sample(list(network.colours), 1)))
+    if network.colours and rng.random() < 0.4:
+        scope = ("&", scope, rng.choice([("in", "colour", rng.sample(list(network.colours), 1)), ("normal",)]))
     elif not network.takeover and rng.random() < 0.2:
         scope = ("&", scope, ("up", rng.choice(brokers)))
+    elif rng.random() < 0.15:
+        # These conditions often leave no message.
+        some = rng.sample(brokers, 2)
+        scope = ("&", scope, rng.choice([("in", "src", some), ("in", "loc", some), ("!", ("up", some[0]))]))
     avoids = ("G", ("!", ("in", "loc", rng.sample(brokers, 1))))
     is_near = ("X", ("X", ("same", "loc", "dest")))
     return ("->", scope, rng.choice([avoids, avoids, is_near, *(_random_path_formula(rng, brokers, 3) for _ in "ab")]))
@@ -98,16 +129,37 @@ def _random_path_formula(rng, brokers, depth):
     return (operator, *(_random_path_formula(rng, brokers, rng.randrange(depth)) for _ in range(count)))
 
 
-def written(rng, formula, logic):
+def random_spec(rng, network, name):
+    """Return a specification whose formula is still a tuple."""
+    return {"name": name, rng.choice(["ctl", "ltl"]): random_formula(rng, network)}
+
+
+def formula_of(spec):
+    """Return the formula of a specification."""
+    return spec.get("ctl") or spec["ltl"]
+
+
+def written_spec(spec):
+    """Return a specification whose formula is text."""
+    logic = "ctl" if "ctl" in spec else "ltl"
+    if isinstance(spec[logic], str):
+        return spec
+    return spec | {logic: _written(Random(str(spec[logic])), spec[logic], logic)}
+
+
+def _written(rng, formula, logic):
     """Return the text of a formula in ``ctl``, with random quantifiers, or in ``ltl``."""
     operator, *operands = formula
     if operator == "in":
-        return f"{operands[0]} in {{{', '.join(operands[1])}}}"
+        names = [name if name.isascii() and name.isalnum() else f'"{name}"' for name in operands[1]]
+        return f"{operands[0]} in {{{', '.join(names)}}}"
     if operator == "same":
         return " = ".join(operands)
     if operator == "up":
         return f"{operands[0]}.state"
-    texts = [f"({written(rng, operand, logic)})" for operand in operands]
+    if operator == "normal":
+        return "colour = normal"
+    texts = [f"({_written(rng, operand, logic)})" for operand in operands]
     quantifier = rng.choice("AE") if logic == "ctl" and operator in "XFGU" else ""
     if len(texts) == 1:
         return f"{quantifier}{operator} {texts[0]}"

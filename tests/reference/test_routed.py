@@ -8,10 +8,10 @@ import pytest
 import yaml
 
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.reference import routed_exports, routed_plans
+from tests.reference import routed_certificates, routed_exports, routed_plans
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import random_topology
-from tests.reference.routed_laws import broken_laws
+from tests.reference.routed_laws import LAWS, broken_laws, size
 from tests.reference.routed_series import checked, compare, differences
 from tests.support.budget import ALL
 
@@ -19,9 +19,12 @@ RULES = Path(__file__).parents[2] / "rules"
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2000 if ALL else 40))
-def test_check_agrees_with_the_reference(seed):
+@pytest.mark.parametrize("seed", range(2000 if ALL else 500))
+def test_check_agrees_with_the_reference_and_the_laws(seed):
+    """Each file runs with and without the reductions. The sample takes the other laws in turn."""
     assert compare(seed).wrong == []
+    others = [law for law in LAWS if law is not size]
+    assert broken_laws(seed, LAWS if ALL else (size, others[seed // 10 % len(others)])).wrong == []
 
 
 @pytest.mark.slow
@@ -33,9 +36,9 @@ def test_nusmv_agrees_with_the_reference(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2000) if ALL else [*range(12), 353])
-def test_the_laws_hold(seed):
-    assert broken_laws(seed).wrong == []
+@pytest.mark.parametrize("seed", range(200 if ALL else 10))
+def test_a_proved_file_gets_a_certificate_that_verifies(seed):
+    assert routed_certificates.compare(seed).wrong == []
 
 
 @pytest.mark.slow

@@ -151,7 +151,9 @@ class RoutedAnalysis:
             implied, unchecked_failures = listed
         routed = None
         if len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph"):
-            routed = _budget_destinations(topology)
+            from momlint.analysers.routed.recovery.implied import budget_destinations
+
+            routed = budget_destinations(topology)
         overlay, entries = build(topology, needs, implied, routed=routed)
         ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
         if unchecked_failures:
@@ -436,17 +438,6 @@ class RoutedAnalysis:
                 phrase("engines-disagree", subject=difference.subject, details=difference.details),
                 help="this is a bug in momlint: please report it with this topology and this text",
             )
-
-
-def _budget_destinations(topology: Topology) -> set[int]:
-    """Return the brokers that may serve the subscribers of a budget that the rules measure in the overlay."""
-    from momlint.analysers.routed.recovery.implied import always_computes_paths
-
-    if always_computes_paths(topology):
-        return set()
-    budgeted = [topic for topic in topology.topics if topic.has_latency_budget or topic.max_hops is not None]
-    homes = {broker for topic in budgeted for broker in topic.subscribers}
-    return homes.union(*(topology.takeover[home].brokers for home in homes & topology.takeover.keys()))
 
 
 def _needing_each_failure(topology: Topology) -> list[str]:

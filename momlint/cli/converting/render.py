@@ -136,10 +136,12 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
     from momlint.analysers.routed.forwarding_rules import forwarding_rules
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.overlay.exempt_colours import ExemptColours
+    from momlint.analysers.routed.recovery.implied import with_normal_colour
     from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, render_overlay, render_takeover
     from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.vocabulary import names_of
 
+    topology = with_normal_colour(topology)
     names = names_of(topology)
     specs = [OwnSpec(spec.name, spec.logic, spec.text) for spec in topology.specs]
     if arguments.model == "takeover":
@@ -213,10 +215,11 @@ def _smt2(topology: Topology, arguments: RenderArguments) -> str:
     from momlint.analysers.routed.export import moved_routes, unmoved_routes, with_tolerated_failures
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.overlay.routing import with_routes
+    from momlint.analysers.routed.recovery.implied import with_normal_colour
     from momlint.analysers.routed.smt import render as render_smt2
     from momlint.analysers.routed.smt.exported import derived_scripts
 
-    extended = with_tolerated_failures(topology)
+    extended = with_tolerated_failures(with_normal_colour(topology))
     overlay = build_overlay(extended, routed=())
     queries = unmoved_routes(extended, overlay)
     titles = ["every message arrives"] * len(queries)

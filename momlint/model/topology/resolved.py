@@ -198,6 +198,8 @@ class Topic:
     tags: tuple[str, ...] = ()
     #: The subscribers of other entries that get this one's messages, and so require its routes.
     wildcard_subscribers: tuple[int, ...] = ()
+    #: In a routed topology, the written entry of which this is a match.
+    written_entry: Place | None = None
     #: The remaining fields apply to bridged topologies. `is_filter` means that `filter` has wildcards.
     is_filter: bool = False
     arrives_as: str | None = None

@@ -299,7 +299,8 @@ class Parts:
         from momlint.run.workers.destinations import CheckDestinations
 
         # Scanning for loops, or checking a formula, costs about half as much as healing.
-        seconds = _healing_seconds(query.overlay, len(query.dests)) * (2 + query.scans_loops + len(query.formulas)) / 2
+        passes = 2 + bool(query.loop_colours) + len(query.formulas)
+        seconds = _healing_seconds(query.overlay, len(query.dests)) * passes / 2
         if seconds < self._least or len(query.dests) < 2:
             return None
         count = min(len(query.dests), self._block_count(seconds))

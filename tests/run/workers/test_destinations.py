@@ -47,7 +47,7 @@ def test_random_specifications(compare):
     codes = set()
     for seed in range(examples(150)):
         runner = Copying(2)
-        found = compare(text_of(with_specs(seed)[0]), runner)
+        found = compare(text_of(with_specs(seed)), runner)
         if runner.units["CheckDestinations"]:
             codes |= found
     assert "MOM701" in codes

@@ -34,12 +34,11 @@ def find(context: CheckContext) -> Iterator[Draft]:
     from momlint.analysers.routed.overlay.moves import moves
     from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.result import SpecFalse
-    from momlint.analysers.temporal.vocabulary import names_of
 
-    names = names_of(topology)
+    names = context.spec_names
     overlay, dests = _with_routes_read(context, names)
     steps = moves(_between_hubs(overlay) if has_client_edges(topology) and overlay.routed is None else overlay)
-    walks = WalkSearch(topology, overlay, context.declared_colours)
+    walks = WalkSearch(topology, overlay, context.all_colours[: overlay.colours])
     for spec in topology.specs:
         subject = phrase("whether-holds", title=title(spec))
         result = context.ask.specification(overlay, names, spec, subject, steps, walks, dests)
@@ -56,7 +55,7 @@ def _between_hubs(overlay: Overlay) -> Overlay:
 
 def _with_routes_read(context: CheckContext, names: SpecVocabulary) -> tuple[Overlay, set[int] | None]:
     """Add the next hops that the specifications need. Also return the destinations to check, or None for all."""
-    overlay = context.declared_overlay
+    overlay = context.spec_overlay
     if overlay.routed is None:
         return overlay, None
     from momlint.analysers.routed.diagnosis.destinations import destinations_of, path_formulas
@@ -67,7 +66,9 @@ def _with_routes_read(context: CheckContext, names: SpecVocabulary) -> tuple[Ove
         failing = {state.dest for state in report.failing if state is not None}
         return with_routes(overlay, sorted(failing)), failing
     dests = destinations_of(names, path_formulas(names, context.topology.specs))
-    return context.complete_overlay if len(dests) == overlay.n else with_routes(overlay, dests), None
+    if len(dests) < overlay.n:
+        return with_routes(overlay, dests), None
+    return context.complete_overlay if overlay is context.declared_overlay else with_routes(overlay), None
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:
@@ -95,7 +96,7 @@ def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Dra
         label = f"false if {trace.uplinks}"
     fields = {"title": title(spec), "topic": topic, "source": witness.source, "destination": witness.destination}
     message = phrase("path-spec-false", **fields)
-    is_down = context.declared_overlay.failed_broker[trace.colour or 0]
+    is_down = context.spec_overlay.failed_broker[trace.colour or 0]
     if trace.needs_tie:
         message, label = phrase("tie-violates-spec", **fields), "depends on a tie"
         advice = f"a broker may choose {arrow(witness.walk)}: raise the `cost` of one of its links"
@@ -149,7 +150,7 @@ def _replay(context: CheckContext, spec: Spec, trace: SpecTrace) -> None:
     """Replay the trace on the routing model, and raise `ReplayError` if the message takes a different path."""
     assert trace.source is not None
     assert trace.dest is not None
-    brokers = walk(context.declared_overlay, trace.colour or 0, trace.source, trace.dest).brokers
+    brokers = walk(context.spec_overlay, trace.colour or 0, trace.source, trace.dest).brokers
     # The replay lists a broker twice if it routes to itself, but the trace lists it once.
     if len(brokers) > 1 and brokers[-1] == brokers[-2]:
         brokers = brokers[:-1]

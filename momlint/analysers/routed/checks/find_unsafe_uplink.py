@@ -8,11 +8,16 @@ from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.findings import Draft
 
 
+def applies(context: CheckContext) -> bool:
+    """Return whether some route must hold over several uplinks, and the input that decides this is complete."""
+    if not context.needs_each_uplink or not context.cutting.input_complete:
+        return False
+    return context.is_whole("routing.tables", "groups", "failures.takeover")
+
+
 def find(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding for each set of hubs that a failure separates, and one for each exceeded budget."""
-    if not context.needs_each_uplink or not context.cutting.input_complete:
-        return
-    if context.is_whole("routing.tables", "groups", "failures.takeover"):
+    if applies(context):
         from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 
         findings = UplinkFindings(context, context.model)

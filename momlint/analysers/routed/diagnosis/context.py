@@ -11,6 +11,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
+from momlint.analysers.routed.overlay.elements import first_colours
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, UndecidedScope
 from momlint.base.phrasing import listed, phrase
 from momlint.model.topology.uplinks import has_client_edges, needs_each_uplink
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.uncondensing import ExpandedTables
     from momlint.analysers.routed.query_runner import QueryRunner
     from momlint.analysers.routed.questions.destinations import DestinationReport
+    from momlint.analysers.temporal.vocabulary import SpecVocabulary
     from momlint.model.topology.resolved import Topology
 
 
@@ -63,23 +65,37 @@ class CheckContext(EngineResults):
         return self.is_whole(*sections) and (not self.rows_are_recovery or bool(self.without_failure.any()))
 
     @cached_property
+    def spec_names(self) -> SpecVocabulary:
+        """Return the names that the specifications may use."""
+        from momlint.analysers.routed.recovery.implied import with_normal_colour
+        from momlint.analysers.temporal.vocabulary import names_of
+
+        return names_of(with_normal_colour(self.topology))
+
+    @cached_property
+    def spec_overlay(self) -> Overlay:
+        """Return the routing model with the colours of the specifications: the declared ones, and normal operation."""
+        if not self.topology.specs or len(self.spec_names.colours) == self.named_colours:
+            return self.declared_overlay
+        return first_colours(self.overlay, len(self.spec_names.colours))
+
+    @cached_property
     def by_destination(self) -> DestinationReport | None:
         """Return what the workers have found on the computed paths, or None if this process must check them."""
-        topology, overlay, spread = self.topology, self.declared_overlay, self.ask.spread
+        topology, overlay, spread = self.topology, self.spec_overlay, self.ask.spread
         if spread is None or overlay.routed is None or topology.incomplete or has_client_edges(topology):
             return None
         from momlint.analysers.routed.diagnosis.destinations import destinations_of, path_formulas
         from momlint.analysers.routed.overlay.subnetworks import few_relays
         from momlint.analysers.routed.questions.destinations import DestinationQuery
-        from momlint.analysers.temporal.vocabulary import names_of
 
-        names = names_of(topology)
+        names, declared = self.spec_names, self.declared_overlay
         formulas = path_formulas(names, topology.specs) if self.selects("MOM701") else []
         has_colours = self.selects("MOM407") and "failures.colours" in topology.section_places
-        scans_loops = has_colours and few_relays(overlay) is None
-        dests = range(overlay.n) if scans_loops else destinations_of(names, formulas)
+        loop_colours = declared.colours if has_colours and few_relays(declared) is None else 0
+        dests = range(overlay.n) if loop_colours else destinations_of(names, formulas)
         seconds = self.ask.timeout or QUESTION_SECONDS
-        return spread.destinations(DestinationQuery(overlay, dests, scans_loops, names, formulas, seconds))
+        return spread.destinations(DestinationQuery(overlay, dests, loop_colours, names, formulas, seconds))
 
     @cached_property
     def needs_each_uplink(self) -> bool:

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.overlay.columns import DestinationBlock, LinkData, blocks
+from momlint.analysers.routed.overlay.elements import first_colours
 from momlint.analysers.routed.overlay.excerpt import LoopSummary
 from momlint.analysers.routed.overlay.moves import moves
 from momlint.analysers.routed.overlay.routing import with_routes
@@ -46,11 +47,12 @@ def check_destinations(query: DestinationQuery, dests: Sequence[int]) -> Destina
     """Check a run of the query's destinations. Raise `ReplayError` if a transient loop does not replay."""
     overlay = with_routes(query.overlay, dests)
     loops = LoopSummary.joined([])
-    if query.scans_loops:
-        network, results = LinkData(overlay), []
-        for block in blocks(overlay, within=DestinationBlock(dests[0], dests[-1] + 1)):
-            results.append(sweep("loops", overlay, block, network))
-        loops = summary_of(loops_of(overlay, results), query.names.brokers.__getitem__)
+    if query.loop_colours:
+        declared = first_colours(overlay, query.loop_colours)
+        network, results = LinkData(declared), []
+        for block in blocks(declared, within=DestinationBlock(dests[0], dests[-1] + 1)):
+            results.append(sweep("loops", declared, block, network))
+        loops = summary_of(loops_of(declared, results), query.names.brokers.__getitem__)
     if not query.formulas:
         return DestinationReport(loops, [])
     checker = PathChecker(overlay, query.names, None, moves(overlay), is_client=[False] * overlay.n)

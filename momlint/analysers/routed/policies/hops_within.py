@@ -1,32 +1,29 @@
 """Check ``hops-within`` policies, which limit hop counts in every failure scenario and tolerated failure.
 
-The check gives each selected topic the policy's limit as its ``max_hops``, runs the built-in rule MOM602, and rewords
-the findings. `alternatives` adds the other uplinks and ties.
+The check gives each selected topic the policy's limit as its ``max_hops``. It then runs the built-in rules about that
+budget (MOM602, MOM604 and MOM308), and rewords their findings.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
-import numpy as np
-
-from momlint.analysers.routed.checks import find_hop_budget_exceeded
-from momlint.analysers.routed.overlay.needs import Needs
-from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths, with_tie
-from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
-from momlint.analysers.routed.uplinks.network import first_path
-from momlint.analysers.routed.uplinks.walks import brokers_of
+from momlint.analysers.routed.checks import find_hop_budget_exceeded, find_tie_exceeds_budget, find_unsafe_uplink
+from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
+from momlint.analysers.routed.policies.alternatives import with_tie
+from momlint.analysers.routed.policies.deriving import derived, place_of, subject
+from momlint.analysers.routed.policies.selection import chosen, with_ends
 from momlint.base.phrasing import counted, fields_of, phrase
-from momlint.findings import Affected, Draft, Witness
-from momlint.model.topology.resolved import Topic
+from momlint.findings import Affected, Draft
+from momlint.model.topology.takeover import split_brokers
+from momlint.model.topology.uplinks import required_topics
 
 if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.analysers.routed.budgets.longest import Choices
     from momlint.analysers.routed.diagnosis.context import CheckContext
+    from momlint.model.topology.resolved import Topic, Topology
 
 
 def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
@@ -34,100 +31,91 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     topics = chosen(policy, context)
     if topics is None:
         return
-    topology = context.topology
+    topics = topics or required_topics(context.topology)
+    if policy.between_sites:
+        topics = [part for topic in topics for part in _between_sites(context.topology, topic)]
     if not topics:
-        # An unnamed topic between all brokers stands for all pairs.
-        all_brokers = tuple(range(len(topology.brokers)))
-        topics = [Topic("", topology.place, all_brokers, all_brokers)]
-    bounded = [replace(topic, max_hops=policy.at_most) for topic in topics]
-    needed = _between_sites(context) if policy.between_sites else None
-    restricted = derived(policy, context, bounded, walks=True, needed=needed)
-    reported = set()
-    for draft in find_hop_budget_exceeded.find(restricted):
-        assert draft.witness is not None
-        assert draft.affected is not None
-        name = str(draft.data["topic"])
-        reported.add(name)
-        yield replace(
-            draft,
-            code=policy.code,
-            place=place_of(restricted, name) if name else topology.place,
-            message=_message(policy, name, draft.witness),
-            label=f"at most {counted(policy.at_most, 'hop')}{fields_of(draft.label)['when']}",
-            help=policy.rule.remedy or "shorten the path",
-            data={key: value for key, value in draft.data.items() if key != "topic" or name},
-            affected=draft.affected if name else Affected((), draft.affected.pairs),
-        )
-    if restricted.is_whole("brokers", "links", "routing.tables") and len(reported) < len(topics):
-        yield from _over_other_paths(policy, restricted, reported)
+        return
+    bounded = [replace(topic, max_hops=policy.at_most, max_latency_ms=None, normal_latency_ms=None) for topic in topics]
+    drafts_of: dict[str, list[Draft]] = {}
+    for draft in _exceeded_budgets(policy, derived(policy, context, bounded)):
+        drafts_of.setdefault(str(draft.data["topic"]), []).append(draft)
+    for name, drafts in drafts_of.items():
+        yield _reworded(policy, context, name, drafts)
 
 
-def _over_other_paths(policy: CustomRule, restricted: CheckContext, reported: set[str]) -> Iterator[Draft]:
-    """Yield a finding for each further topic that exceeds the limit over some uplink or tie."""
-    sites = _site_numbers(restricted) if policy.between_sites else None
-    paths_of: dict[str, list[OtherPath]] = {}
-    for path in other_paths(
-        restricted,
-        trait=lambda broker: None if sites is None else restricted.topology.brokers[broker].site,
-        is_checked=lambda source, dest: sites is None or sites[source] != sites[dest],
-        faulty=partial(_long_paths, most=policy.at_most),
-        with_ties=restricted.model.may_tie("hops"),
-    ):
-        if path.topic not in reported:
-            paths_of.setdefault(path.topic, []).append(path)
-    for name, paths in paths_of.items():
-        path = min(paths, key=lambda path: (path.needs_tie, -len(path.brokers), path.colour))
-        witness = path.witness(restricted)
-        draft = Draft(
-            policy.code,
-            place_of(restricted, name or None),
-            _message(policy, name, witness),
-            label=path.label(f"exceeds {counted(policy.at_most, 'hop')}", restricted),
-            help=policy.rule.remedy or "shorten the path",
-            data={**({"topic": name} if name else {}), "takes_hops": len(path.brokers) - 1},
-            witness=witness,
-            affected=Affected((name,) if name else ()),
-            related=restricted.colour_defined(witness),
-        )
-        yield with_tie(policy, draft, needs_tie=path.needs_tie)
+def _exceeded_budgets(policy: CustomRule, restricted: CheckContext) -> list[Draft]:
+    """Return the findings of the built-in rules. What they leave undecided is recorded for the policy."""
+    undecided = restricted.ask.undecided
+    earlier = len(undecided)
+    drafts = [*find_hop_budget_exceeded.find(restricted), *find_tie_exceeds_budget.find(restricted)]
+    if find_unsafe_uplink.applies(restricted):
+        drafts += UplinkFindings(restricted, restricted.model).overruns()
+    undecided[earlier:] = dict.fromkeys((subject(policy), reason) for _, reason in undecided[earlier:])
+    return drafts
 
 
-def _long_paths(choices: Choices, most: int) -> list[tuple[int, ...]]:
-    """Return a path that arrives after more than `most` hops, if there is one. Prefer the path of the overlay."""
-    for arcs in (first_path(choices), choices.longest_path("hops")):
-        if arcs is not None and len(arcs) > most:
-            return [brokers_of(choices.source, arcs)]
-    return []
+def _needs_tie(draft: Draft) -> bool:
+    return draft.warned or draft.code == "MOM604"
 
 
-def _message(policy: CustomRule, topic: str, witness: Witness) -> str:
-    return phrase(
+def _hops(draft: Draft) -> int:
+    assert draft.witness is not None
+    return len(draft.witness.walk) - 1
+
+
+def _reworded(policy: CustomRule, context: CheckContext, topic: str, drafts: Sequence[Draft]) -> Draft:
+    """Return the policy's finding about a topic. It prefers the paths of the overlay, and then those without a tie."""
+    worst = min(drafts, key=lambda draft: (draft.code != "MOM602", _needs_tie(draft), -_hops(draft)))
+    assert worst.witness is not None
+    data: dict[str, str | int] = {"topic": topic} if topic else {}
+    limit, pairs = counted(policy.at_most, "hop"), 0
+    if worst.code == "MOM602":
+        data["allowed_hops"] = policy.at_most
+        label = f"at most {limit}{fields_of(worst.label)['when']}"
+        pairs = sum(draft.affected.pairs for draft in drafts if draft.code == "MOM602" and draft.affected)
+    else:
+        tie = " on an equally short path" if _needs_tie(worst) else ""
+        uplinks = fields_of(worst.message).get("uses")
+        label = f"exceeds {limit}{tie}" + (f" if {uplinks}" if uplinks else "")
+    message = phrase(
         "hop-rule-exceeded",
         subject=phrase("topic-takes", name=topic) if topic else phrase("message-takes"),
-        hops=len(witness.walk) - 1,
-        source=witness.source,
-        dest=witness.destination,
+        hops=_hops(worst),
+        source=worst.witness.source,
+        dest=worst.witness.destination,
         rule=policy.rule.id,
         at_most=policy.at_most,
     )
+    draft = Draft(
+        policy.code,
+        place_of(context, topic or None),
+        message,
+        label=label,
+        help=policy.rule.remedy or "shorten the path",
+        data={**data, "takes_hops": _hops(worst)},
+        witness=worst.witness,
+        steps=worst.steps,
+        affected=Affected((topic,) if topic else (), pairs),
+        related=worst.related,
+    )
+    return with_tie(policy, draft, needs_tie=_needs_tie(worst))
 
 
-def _site_numbers(context: CheckContext) -> list[int]:
-    """Number the site of each broker. A broker without a site counts as its own site."""
-    names = {site: index for index, site in enumerate({broker.site for broker in context.topology.brokers} - {None})}
-    return [
-        names[broker.site] if broker.site is not None else len(names) + index
-        for index, broker in enumerate(context.topology.brokers)
-    ]
+def _between_sites(topology: Topology, topic: Topic) -> Iterator[Topic]:
+    """Yield the parts of a topic whose publishers and subscribers are at different sites."""
+    split = set(split_brokers(topology.takeover))
 
+    def site_of(broker: int) -> Hashable:
+        # A broker without a site is its own site. Its route to itself has no hops, unless a takeover splits it.
+        site = topology.brokers[broker].site
+        return broker if site is None and broker in split else site
 
-def _between_sites(context: CheckContext) -> Callable[[Needs], Needs]:
-    """Return a filter that keeps only pairs in different sites."""
-    site = np.array(_site_numbers(context), np.int64)
-
-    def keep_between_sites(needs: Needs) -> Needs:
-        source, dest = context.overlay.keys.split_pair(needs.pair)
-        apart = site[source] != site[dest]
-        return Needs(needs.n, needs.pair[apart], needs.topic[apart], needs.publishers, needs.subscribers)
-
-    return keep_between_sites
+    subscribing_sites = set(map(site_of, topic.subscribers))
+    publishers_at: dict[Hashable, list[int]] = {}
+    for broker in topic.publishers:
+        site = site_of(broker)
+        publishers_at.setdefault(site if site in subscribing_sites else None, []).append(broker)
+    for site, publishers in publishers_at.items():
+        if subscribers := [broker for broker in topic.subscribers if site is None or site_of(broker) != site]:
+            yield with_ends(topic, publishers, subscribers)

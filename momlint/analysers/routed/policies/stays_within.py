@@ -23,7 +23,8 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths, with_tie
-from momlint.analysers.routed.policies.deriving import chosen, derived, place_of, subject
+from momlint.analysers.routed.policies.deriving import derived, place_of, subject
+from momlint.analysers.routed.policies.selection import chosen
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.uplinks.walks import brokers_of
 from momlint.analysers.routed.walk_ends import served_ends

@@ -21,7 +21,8 @@ from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.policies.alternatives import with_tie
-from momlint.analysers.routed.policies.deriving import chosen, derived, place_of
+from momlint.analysers.routed.policies.deriving import derived, place_of
+from momlint.analysers.routed.policies.selection import chosen
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft
 from momlint.model.topology.resolved import Tolerate

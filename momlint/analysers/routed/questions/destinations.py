@@ -23,11 +23,14 @@ class InitialState(NamedTuple):
 
 
 class DestinationQuery(NamedTuple):
-    """What each block checks on a partial `overlay`, for the ascending `dests`. A block may take `seconds`."""
+    """What each block checks on a partial `overlay`, for the ascending `dests`. A block may take `seconds`.
+
+    It scans the first `loop_colours` colours for transient loops.
+    """
 
     overlay: Overlay
     dests: Sequence[int]
-    scans_loops: bool
+    loop_colours: int
     names: SpecVocabulary
     formulas: Sequence[Formula]
     seconds: float

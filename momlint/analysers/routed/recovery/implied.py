@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
+from momlint.analysers.temporal.vocabulary import with_normal_operation
 from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
@@ -86,6 +87,16 @@ def implied_failures(
     return ImpliedFailures((*intact, *failures))
 
 
+def with_normal_colour(topology: Topology) -> Topology:
+    """Return a topology whose colours are the declared ones, and then normal operation if it is an implied failure.
+
+    Recovery tables have no routes for normal operation unless it has a colour. MOM402 reports that.
+    """
+    if topology.recovery_rows is not None or topology.recovery_file is not None:
+        return topology
+    return with_normal_operation(topology)
+
+
 def changes_kept_routes(topology: Topology) -> bool:
     """Return whether a failure can change a next hop although the brokers keep their routes."""
     withdraws = topology.protocol == "shortest-path" and topology.withdraws_rows and bool(topology.table_rows)
@@ -96,6 +107,15 @@ def always_computes_paths(topology: Topology) -> bool:
     """Return whether each broker takes a shortest working path, unless it has a static route."""
     has_recovery = topology.recovery_rows is not None or topology.recovery_file is not None
     return topology.protocol == "shortest-path" and topology.heals and not has_recovery and not topology.incomplete
+
+
+def budget_destinations(topology: Topology) -> set[int]:
+    """Return the brokers that may serve the subscribers of a budget that the rules measure in the overlay."""
+    if always_computes_paths(topology):
+        return set()
+    budgeted = [topic for topic in topology.topics if topic.has_latency_budget or topic.max_hops is not None]
+    homes = {broker for topic in budgeted for broker in topic.subscribers}
+    return homes.union(*(topology.takeover[home].brokers for home in homes & topology.takeover.keys()))
 
 
 def always_takes_shortest_paths(topology: Topology) -> bool:

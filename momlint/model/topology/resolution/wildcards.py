@@ -56,7 +56,7 @@ def resolve_wildcard_subscribers(context: ResolutionContext, topology: Topology)
                 for other_written, entries in by_filter[other].items():
                     if other_written != written or is_filter(text, syntax):
                         shared.add(entries, is_covering=covers(other, text, syntax))
-            completed.update(_completed(topics, shared))
+            completed.update(_completed(written, topics, shared))
     topology.topics = [completed[topic.name] for topic in topology.topics]
 
 
@@ -78,7 +78,7 @@ def _by_filter(context: ResolutionContext, topics: Iterable[Topic]) -> dict[str,
     return by_filter
 
 
-def _completed(topics: Sequence[Topic], shared: _Shared) -> dict[str, Topic]:
+def _completed(written: Place, topics: Sequence[Topic], shared: _Shared) -> dict[str, Topic]:
     """Add the shared brokers to the matches of one written entry, and return these by their names."""
     completed = {}
     # Matches that differ only in their publishers need the added routes only once.
@@ -97,6 +97,7 @@ def _completed(topics: Sequence[Topic], shared: _Shared) -> dict[str, Topic]:
             publishers=publishers,
             publisher_index=(*topic.publisher_index, *[UNLISTED] * (len(publishers) - len(topic.publishers))),
             wildcard_subscribers=tuple(broker for broker in receivers if broker not in own),
+            written_entry=written,
             incomplete=topic.incomplete or shared.is_incomplete,
         )
     return completed
