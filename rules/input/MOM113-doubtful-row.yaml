@@ -1,6 +1,6 @@
 code: MOM113
 id: doubtful-row
-title: A row may not mean what momlint reads
+title: A row or a label may not mean what momlint reads
 severity: warning
 since: "0.7.0"
 verdict:
@@ -8,10 +8,11 @@ verdict:
   doubts: all
 why: >-
   A selector such as `{site: eu}` misses a row with `EU`, so the requirement would be proved without that broker. The
-  same holds for a cell with stray spaces, invisible characters or a list. In a CSV file, this rule also reports a row
+  same holds for a cell with stray spaces, invisible characters or a list, and for a misspelt site or tag, such as
+  `suoth` for `south`, in a row or in any other entry. In a CSV file, this rule also reports a row
   that is commented out or holds totals, an error value such as `#REF!`, and a quoted cell that swallows other rows.
 remedy: >-
-  Correct the cell, or remove the row. If `eu` and `EU` are two sites, name both in selectors, for example as
+  Correct the cell or the label, or remove the row. If `eu` and `EU` are two sites, name both in selectors, for example as
   `{site: eu, except: [{site: EU}]}`.
 mend: >-
   Removes invisible characters, and corrects a whole column that has capital letters or has lost its leading zeros.

@@ -7,12 +7,15 @@ verdict:
   fault: empty requirement
   doubts: all
 why: >-
-  A topic, budget, `tolerate` item or `takeover` entry that selects nothing holds in every network. It would pass even
-  if the property that you mean were broken, so momlint withholds the proof. An item of `unprotected` that exempts no
-  route would hide a later loss of redundancy.
+  A topic, budget, `tolerate` item or `takeover` entry that selects nothing holds in every network. So does a key
+  without a value, a specification whose premise no message meets, and a custom rule with a misspelt tag. Each would
+  pass even if the property that you mean were broken, so momlint withholds the proof. A list of filters that only
+  denies passes nothing, although the deny lists of products pass all other topics. An item of `unprotected` that
+  exempts no route would hide a later loss of redundancy.
 remedy: >-
   Correct the selectors, so that the entry has a route between two brokers, a forbidden broker, a failure or a
-  failover target. Remove an entry that you do not need.
+  failover target. Give each key a value, and end a list of denials with a filter for the other topics. Remove an entry
+  that you do not need.
 mend: >-
   No automatic fix: momlint cannot know what the entry should select.
 bad: |
