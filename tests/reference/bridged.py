@@ -4,17 +4,19 @@ It reads the long form, in which brokers are a mapping, each link has an ``id``,
 nothing from momlint. `bridged_topics` defines filters, and `bridged_flow` defines what links do with a message.
 """
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from functools import cached_property
 from itertools import combinations, product
 from typing import NamedTuple
 
-from tests.reference.bridged_flow import MAX_GROWTH, Network, connection_of, ends_of, exact, first_up
+from tests.reference.bridged_flow import MAX_GROWTH, connection_of, ends_of, exact, first_up, networks_of
+from tests.reference.bridged_rules import is_measured, outside_brokers, selected_keys
+from tests.reference.bridged_specs import Specification
 from tests.reference.bridged_topics import OTHER, Filter, Renaming, example_topics, link_filters
 
 ROLES = "publishers", "subscribers"
 #: The kinds of fault that are warnings. All kinds withhold the proof.
-WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak"})
+WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak", "standby-escape"})
 
 
 class Fault(NamedTuple):
@@ -29,6 +31,9 @@ class Fault(NamedTuple):
     | stranded | A broker fails together with all its failover targets |
     | loop, duplicate, leak, budget | A copy circles, arrives twice, reaches a forbidden broker or arrives late |
     | standby-leak | A copy reaches a forbidden broker if one connection moves, although no checked failure moves it |
+    | escape, standby-escape | The same two for a broker that ``stays-within`` does not allow, or a client there |
+    | detour | A copy that a subscriber may keep exceeds ``hops-within`` |
+    | specification | A specification is false in normal operation or in a colour |
     """
 
     kind: str
@@ -78,6 +83,8 @@ class Reference:
         self.syntax = document["routing"].get("syntax", "mqtt")
         self.entries = document.get("topics", {})
         self.failures = document.get("failures", {})
+        self.rules = document.get("rules", {})
+        self.specifications = [*map(Specification, document.get("specs", ()))]
         self.publishers = self._clients("publishers", "publications")
         self.subscribers = self._clients("subscribers", "subscriptions")
         self.link_filters = [item for link in document["links"] for item in link_filters(link, self.syntax) or ()]
@@ -93,6 +100,7 @@ class Reference:
             for publisher in self.publishers
             if self.declares_publishers or not document["brokers"][publisher.home].get("external")
         ]
+        self.network_of = networks_of(document)
         self.normal = Scenario(self, frozenset())
 
     def filter_of(self, key):
@@ -113,6 +121,7 @@ class Reference:
     def _example_topics(self):
         filters = {client.filter for client in self.publishers + self.subscribers}
         filters |= {item.filter for item in self.link_filters} | set(map(self.filter_of, self.entries))
+        filters |= {Filter(spec.filter, self.syntax, self.syntax) for spec in self.specifications if spec.filter}
         prefixes = {broker["prefix"] for broker in self.document["brokers"].values() if "prefix" in broker}
         renamings = self.renamings | {Renaming(add=prefix) for prefix in prefixes}
         renamings |= {Renaming(strip=prefix) for prefix in prefixes}
@@ -156,6 +165,8 @@ class Reference:
                 keeps_name = "arrives_as" not in self.entry_of(publisher)
                 requirements += [Requirement(publisher, subscriber, topic, keeps_name) for topic in topics]
                 continue
+            if not self._counts_for(publisher, subscriber):
+                continue
             # A delivery that `never` forbids is not shared.
             topics = [topic for topic in topics if not self.is_forbidden(publisher, topic, subscriber.home)]
             is_renamed = "arrives_as" in self.entry_of(subscriber)
@@ -165,6 +176,22 @@ class Reference:
                 common = filter(subscriber.filter.matches, topics)
                 requirements += [Requirement(publisher, subscriber, topic, keeps_name=True) for topic in common]
         return requirements
+
+    def _only_forbids(self, key):
+        return bool(self.forbidden_by(key)) and not self.entries[key].get("subscribers")
+
+    def _counts_for(self, publisher, subscriber):
+        """Return False for the publisher of an entry that only forbids, if its topics have other publishers.
+
+        It still counts for a subscriber who wants more than those topics.
+        """
+        if not self._only_forbids(publisher.key):
+            return True
+        own = {*self.entry_of(publisher)["publishers"]}
+        alike = (other for other in self.publishers if other.key is not None and other.filter == publisher.filter)
+        if all(other.home in own or self._only_forbids(other.key) for other in alike):
+            return True
+        return not all(map(publisher.filter.matches, filter(subscriber.filter.matches, self.topics)))
 
     def _shares(self, entry, subscriber):
         """Return whether an entry shares its publishers with the subscriber of another."""
@@ -182,6 +209,7 @@ class Reference:
             return True
         # An entry without publishers is also a subscription if no entry shares its publishers with it.
         sharing = [publisher for publisher in self.publishers if "arrives_as" not in self.entry_of(publisher)]
+        sharing = [publisher for publisher in sharing if self._counts_for(publisher, subscriber)]
         homes = {
             publisher.home for publisher in sharing if any(map(subscriber.filter.matches, self.messages[publisher]))
         }
@@ -197,8 +225,34 @@ class Reference:
         for topic in topics:
             if is_covered or arrivals[topic]:
                 yield Requirement(publisher, subscriber, topic)
-            elif topic in common or any(self._would_match(publisher, subscriber, topic, path) for path in paths):
+            elif topic in common:
                 yield Requirement(publisher, subscriber, topic, loss="partial-loss")
+            elif loss := self._loss_after_renaming(publisher, subscriber, topic):
+                yield Requirement(publisher, subscriber, topic, loss=loss)
+            elif any(self._would_match(publisher, subscriber, topic, path) for path in paths):
+                yield Requirement(publisher, subscriber, topic, loss="partial-loss")
+
+    def _loss_after_renaming(self, publisher, subscriber, topic):
+        """Judge a message that misses a subscription, although a link may have given it a matching name.
+
+        That is a loss if later links lead to the subscriber. Without such links it is a warning, provided that the
+        message has only gained prefixes, and that the subscriber's broker does not have it under any name.
+        """
+        if not self.renamings or subscriber.home == publisher.home:
+            return None
+        copies = {copy for run in self.normal.runs(publisher, topic) for copy in run.copies}
+        wanted = self.normal.filter_of(subscriber)
+        renamed = [copy for copy in copies if copy.path and copy.path[-1].renaming != Renaming()]
+        matching = [copy for copy in renamed if wanted.matches(copy.header.topic)]
+        if any(subscriber.home in self.normal.network.onward(copy.path[-1]) for copy in matching):
+            return "loss"
+        if any(copy.header.broker == subscriber.home for copy in copies):
+            return None
+        for copy in matching:
+            has_gained_prefixes = copy.header.topic.endswith(self.normal.stored(publisher, "publishers", topic))
+            if has_gained_prefixes and not any(step.renaming.to for step in copy.path):
+                return "partial-loss"
+        return None
 
     def _has_in_common(self, publisher, subscriber, topic):
         """Match a topic at its publisher's broker. An item with its own `syntax` gets no prefix there."""
@@ -221,9 +275,6 @@ class Reference:
         """Map each publisher, topic and broker that it must never reach to the keys of the entries that say so."""
         prohibitions = defaultdict(list)
         for key, publisher in product(self.entries, self.publishers * self.declares_publishers):
-            is_renamed = "arrives_as" in self.entry_of(publisher) or "arrives_as" in self.entries[key]
-            if is_renamed and publisher.key not in (None, key):
-                continue
             # The publisher's own broker is exempt, but its failover target is not.
             brokers = sorted(self.forbidden_by(key) - {publisher.home})
             for broker, topic in product(brokers, filter(self.filter_of(key).matches, self.messages[publisher])):
@@ -252,6 +303,64 @@ class Reference:
             if subscriber.filter.matches(topic) and all(map(self.filter_of(key).matches, wanted)):
                 return True
         return False
+
+    # Custom rules
+
+    @cached_property
+    def confined(self):
+        """Return each publisher and topic that ``stays-within`` binds, with the brokers that it must not reach."""
+        rule = self.rules.get("stays-within")
+        if rule is None:
+            return []
+        outside, confined = outside_brokers(rule, self.document["brokers"]), []
+        filters = [*map(self.filter_of, selected_keys(rule, self.entries))] * self.declares_publishers
+        for publisher in self.checked_publishers:
+            is_bound = "topics" not in rule and publisher.home not in outside
+            for topic in self.messages[publisher]:
+                if is_bound or any(pattern.matches(topic) for pattern in filters):
+                    confined.append((publisher, topic, outside - {publisher.home}))
+        return confined
+
+    def _clients_outside(self):
+        if rule := self.rules.get("stays-within"):
+            outside, keys = outside_brokers(rule, self.document["brokers"]), selected_keys(rule, self.entries)
+            for client in self.publishers + self.subscribers:
+                if client.key in keys and client.home in outside:
+                    yield Fault("escape", broker=client.home)
+
+    @cached_property
+    def measured(self):
+        """Return the routes that ``hops-within`` limits. They have the subscribers or topics of its entries."""
+        rule = self.rules.get("hops-within")
+        if rule is None:
+            return []
+        keys = selected_keys(rule, self.entries)
+        subscribers = [client for client in self.subscribers if "topics" not in rule or client.key in keys]
+        filters, routes = [*map(self.filter_of, keys)], []
+        for route in (route for route in self.requirements if route.loss == "loss"):
+            if route.subscriber in subscribers or any(pattern.matches(route.topic) for pattern in filters):
+                routes.append(route)
+        if not self.declares_publishers:
+            for publisher, subscriber in product(self.checked_publishers, subscribers):
+                routes += [Requirement(publisher, subscriber, topic) for topic in self.topics]
+        brokers = self.document["brokers"]
+        return [route for route in routes if is_measured(rule, brokers, route.publisher.home, route.subscriber.home)]
+
+    # Specifications
+
+    def _false_specifications(self):
+        """Yield a fault for each false specification. They omit the tolerated failures that have no colour."""
+        colours = {name: self._stopped(names) for name, names in self.failures.get("colours", {}).items()}
+        places = self._places_after_repairs(frozenset().union(*colours.values(), *self.tolerated()))
+        for spec in self.specifications:
+            states = [failed for name, failed in [(None, frozenset()), *colours.items()] if spec.covers(name, failed)]
+            scenarios = [Scenario(self, failed, placed=placed) for placed, failed in product(places, states)]
+            # A formula that no declared message meets is about all the topics of its source.
+            is_declared = self.declares_publishers and any(scenario.topics_of(spec) for scenario in scenarios)
+            for scenario in scenarios:
+                for topic in scenario.topics_of(spec, is_declared=is_declared):
+                    if not spec.holds(scenario.network, topic):
+                        yield Fault("specification", None, tuple(sorted(scenario.failed)), spec.source, topic)
 
     # What may fail
 
@@ -283,6 +392,8 @@ class Reference:
     def faults(self):
         yield from self.normal.faults()
         yield from self.normal.unserved_subscriptions()
+        yield from self._clients_outside()
+        yield from self._false_specifications() if self.specifications else ()
         # A colour that stops exactly what a tolerated failure stops is judged as that failure.
         tolerated = self.tolerated()
         colours = [self._stopped(names) for names in self.failures.get("colours", {}).values()]
@@ -291,9 +402,9 @@ class Reference:
         for placed, failed in product(places, failures):
             if failed or placed:
                 yield from Scenario(self, failed, is_tolerated=failed in tolerated, placed=placed).faults()
-        for placed in self._single_moves(places) if self.prohibitions else ():
+        for placed in self._single_moves(places) if self.prohibitions or self.confined else ():
             for fault in Scenario(self, frozenset(), placed=placed).leaks():
-                yield fault._replace(kind="standby-leak")
+                yield fault._replace(kind=f"standby-{fault.kind}")
 
     def _places_after_repairs(self, failing):
         """Return each way in which repaired failures may have left links at their standbys. The first leaves none."""
@@ -352,7 +463,7 @@ class Scenario:
             self._undeclared = {*self.brokers}
         anything = Filter("*", "kafka", reference.syntax)
         demand = self.subscriptions + [(name, anything) for name in sorted(self._undeclared)]
-        self.network = Network(reference.document, failed, demand if reference.subscribers else None, placed)
+        self.network = reference.network_of(failed, demand if reference.subscribers else None, placed)
 
     def _targets(self, broker, role):
         targets = self.reference.failures.get("takeover", {}).get(broker, [])
@@ -392,6 +503,22 @@ class Scenario:
         requirement = Requirement(publisher, subscriber, topic)
         return [copy for run in self.runs(publisher, topic) for copy in self._received(requirement, run)]
 
+    def topics_of(self, spec, *, is_declared=True):
+        """Return the topics that meet the premise of a specification, as its source stores them."""
+        reference, prefix = self.reference, self.brokers[spec.source].get("prefix", "")
+        topics = [prefix + topic for topic in reference.topics]
+        if is_declared:
+            publishers = [client for client in reference.publishers if self.server(client, "publishers") == spec.source]
+            stranded = (client for client in reference.publishers if not self.server(client, "publishers"))
+            publishers += [client for client in stranded if client.home == spec.source]
+            topics = [
+                prefix * publisher.has_prefix + topic
+                for publisher in publishers
+                for topic in reference.messages[publisher]
+            ]
+        wanted = spec.filter and Filter(prefix + spec.filter, reference.syntax, reference.syntax)
+        return [topic for topic in topics if topic.startswith(prefix) and (not wanted or wanted.matches(topic))]
+
     def _fault(self, kind, entry, publisher, topic, broker):
         return Fault(kind, entry, tuple(sorted(self.failed)), publisher.home, topic, broker)
 
@@ -403,6 +530,10 @@ class Scenario:
             publisher, subscriber = requirement.publisher, requirement.subscriber
             for kind in self._violations(requirement):
                 yield self._fault(kind, subscriber.key, publisher, requirement.topic, subscriber.home)
+        for route in self.reference.measured:
+            is_served = self.server(route.subscriber, "subscribers")
+            if is_served and self._exceeds(route, self.reference.rules["hops-within"]["at_most"], None):
+                yield self._fault("detour", None, route.publisher, route.topic, route.subscriber.home)
         yield from self.leaks()
         # Each list of targets must outlast a broker with any client, even with only a `local` subscription.
         for client in self.reference.checked_publishers + self.reference.subscribers:
@@ -414,16 +545,17 @@ class Scenario:
         for (publisher, topic, broker), keys in self.reference.prohibitions.items():
             if any(copy.header.broker == broker for run in self.runs(publisher, topic) for copy in run.copies):
                 yield from (self._fault("leak", key, publisher, topic, broker) for key in keys)
+        for publisher, topic, outside in self.reference.confined:
+            reached = {copy.header.broker for run in self.runs(publisher, topic) for copy in run.copies}
+            yield from (self._fault("escape", None, publisher, topic, broker) for broker in sorted(reached & outside))
 
     def _loops_and_duplicates(self, publisher, topic):
-        runs = self.runs(publisher, topic)
-        if any(copy.loops for run in runs for copy in run.copies):
+        if not (origin := self.server(publisher, "publishers")):
+            return
+        loops, repeated = self.network.repeats(origin, self.stored(publisher, "publishers", topic))
+        if loops:
             yield self._fault("loop", None, publisher, topic, "")
-        repeated = set()
-        for run in runs:
-            counts = Counter((copy.header.broker, copy.header.topic) for copy in run.copies if not copy.loops)
-            repeated |= {arrival for arrival, count in counts.items() if count > 1}
-        for broker, name in sorted(repeated):
+        for broker, name in repeated:
             # A second copy is a duplicate only if a subscriber gets it, or if the broker's subscribers are unknown.
             is_wanted = any(server == broker and pattern.matches(name) for server, pattern in self.subscriptions)
             if is_wanted or (broker in self._undeclared and not self.brokers[broker].get("external")):
@@ -484,30 +616,26 @@ class Scenario:
             yield "core-cut"
 
     def _exceeds_budget(self, requirement):
-        """Return whether some run delivers the message, but no copy of that run meets all budgets of the entry."""
         entry = self.reference.entry_of(requirement.subscriber)
         max_hops, max_latency = entry.get("max_hops"), entry.get("max_latency_ms")
         if isinstance(max_latency, dict):
             max_latency = (
                 max_latency.get("failure") if self.failed else max_latency.get("normal", max_latency.get("failure"))
             )
+        return (max_hops, max_latency) != (None, None) and self._exceeds(requirement, max_hops, max_latency)
 
-        if max_hops is None and max_latency is None:
-            return False
-        # The latencies decide which copy a receiver keeps. Without any, the copy with the fewest hops counts.
-        if max_latency is not None:
-            order = _by_time
-        elif any("latency_ms" in link for link in self.network.links):
-            order = _by_time_and_hops
-        else:
-            order = _by_hops
-        for run in self.runs(requirement.publisher, requirement.topic, order):
+    def _exceeds(self, requirement, max_hops, max_latency):
+        """Return whether some run delivers the message, but no copy of that run meets both budgets.
+
+        The latencies decide which copy a receiver keeps. Of the copies that arrive together, it may keep any.
+        """
+        for run in self.runs(requirement.publisher, requirement.topic, _by_time):
             copies = self._received(requirement, run)
             timely = [copy for copy in copies if max_latency is None or copy.time <= exact(max_latency)]
             if (
                 copies
                 and not run.deprives
-                and not any(max_hops is None or _by_hops(copy) <= max_hops for copy in timely)
+                and not any(max_hops is None or len(copy.path) <= max_hops for copy in timely)
             ):
                 return True
         return False
@@ -515,11 +643,3 @@ class Scenario:
 
 def _by_time(copy):
     return copy.time
-
-
-def _by_hops(copy):
-    return len(copy.path)
-
-
-def _by_time_and_hops(copy):
-    return copy.time, len(copy.path)

@@ -9,7 +9,7 @@ from contextlib import chdir
 import z3
 
 from tests.reference.bridged import Reference
-from tests.reference.bridged_comparison import check, is_undecided, reported_kinds, text_of
+from tests.reference.bridged_comparison import check, is_undecided, reported_kinds, rule_files, text_of
 from tests.reference.bridged_generator import generate
 from tests.support.repositories import run, write
 
@@ -25,7 +25,7 @@ def agreement(document, seed, report):
     commands = [_trace, _why, _diff, _view, _export]
     first = seed // 2 % len(commands)
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        write({FILE: text_of(document)})
+        write({FILE: text_of(document)} | rule_files(document))
         for command in commands[first:] + commands[:first]:
             lines = command(document, seed, report)
             if lines is not None:
@@ -84,6 +84,8 @@ def _why(document, seed, report):
 def _diff(document, seed, report):
     """Compare a faulty file with the sound one that it came from, and a sound file with itself."""
     old = generate(seed - 1) if seed % 2 else document
+    if old.get("rules") != document.get("rules"):
+        return None  # Both versions get the same custom rules.
     if (check(old) if seed % 2 else report).verdict.status != "proved":
         return None
     write({f"old/{FILE}": text_of(old), f"new/{FILE}": text_of(document)})

@@ -1,7 +1,9 @@
 """Compares the report of ``check`` with the reference."""
 
 import json
-from contextlib import nullcontext
+import tempfile
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
 
 import pytest
 
@@ -18,6 +20,7 @@ KINDS = {
     ("MOM510", "warning"): {"core-cut"},
     ("MOM601", "error"): {"budget"},
     ("MOM602", "error"): {"budget"},
+    ("MOM701", "error"): {"specification"},
     ("MOM801", "error"): {"loop"},
     ("MOM803", "error"): {"loss", "cut"},
     ("MOM803", "warning"): {"partial-loss"},
@@ -25,7 +28,12 @@ KINDS = {
     ("MOM807", "error"): {"loop"},
     ("MOM819", "error"): {"leak"},
     ("MOM819", "warning"): {"standby-leak"},
+    ("ACME1", "error"): {"escape"},
+    ("ACME1", "warning"): {"standby-escape"},
+    ("ACME2", "error"): {"detour"},
 }
+#: The code of the custom rule with each check.
+RULE_CODES = {"stays-within": "ACME1", "hops-within": "ACME2"}
 #: Warnings that the reference does not define. They point out an unused part of a file, or a loop outside the
 #: declared failures, and may withhold the proof.
 ADVICE = {"MOM201", "MOM202", "MOM203", "MOM204", "MOM205", "MOM503", "MOM603", "MOM801", "MOM805", "MOM807", "MOM812"}
@@ -37,6 +45,7 @@ HIDDEN_BY = {
     "duplicate": {"loop"},
     "partial-loss": {"loss"},
     "standby-leak": {"leak"},
+    "standby-escape": {"escape"},
 }
 
 
@@ -44,6 +53,8 @@ def text_of(document):
     """Write a topology as YAML, with a line for each broker, link and entry."""
     lines = []
     for section, value in document.items():
+        if section == "rules":
+            continue
         if value and isinstance(value, list):
             lines += [f"{section}:", *(f"  - {json.dumps(item)}" for item in value)]
         elif value and isinstance(value, dict):
@@ -53,12 +64,34 @@ def text_of(document):
     return "\n".join(lines) + "\n"
 
 
+def rule_files(document):
+    """Return the text of the settings and of the custom rules of a document, by file name."""
+    rules = []
+    for name, parameters in document.get("rules", {}).items():
+        about = {"code": RULE_CODES[name], "id": name, "title": name, "severity": "error", "why": "It is our policy."}
+        rules.append(json.dumps(about | {"check": name, "with": parameters}))
+    return {"momlint.toml": 'rules = ["rules.yaml"]\n', "rules.yaml": "\n---\n".join(rules)} if rules else {}
+
+
+@contextmanager
+def _settings_of(document):
+    """Write the custom rules of a document, and yield the path of their settings, or None."""
+    if not document.get("rules"):
+        yield None
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        for name, text in rule_files(document).items():
+            Path(folder, name).write_text(text, encoding="utf-8")
+        yield Path(folder, "momlint.toml")
+
+
 def check(document, *, reduced=False):
     """Check a file. Skip the slow searches for corrections, root causes and MOM501, which decide no verdict."""
     with forced_reductions() if reduced else nullcontext(), pytest.MonkeyPatch.context() as patch:
         patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
         patch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
-        return momlint.check_text(text_of(document), "topology.yaml", ignore=["MOM501"])
+        with _settings_of(document) as config:
+            return momlint.check_text(text_of(document), "topology.yaml", ignore=["MOM501"], config=config)
 
 
 def advice_of(report):

@@ -1,9 +1,12 @@
 """The reference for links: follows one message through every pick and every order of arrival."""
 
-from collections import defaultdict
+import json
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from fractions import Fraction
+from functools import lru_cache
 from itertools import product
+from operator import attrgetter
 from typing import NamedTuple
 
 from tests.reference.bridged_topics import SEPARATORS, Renaming, link_filters, renaming_of
@@ -49,6 +52,7 @@ class Step(NamedTuple):
     header: Header
     #: What the link did to the topic. It has `strip` only if the topic had that prefix.
     renaming: Renaming
+    sender: str
 
 
 @dataclass(eq=False)
@@ -66,6 +70,11 @@ class Copy:
     loops: bool = False
     #: What its broker may send next, once that is known.
     picks: list | None = None
+
+    def __post_init__(self):
+        #: What a receiver compares to recognise a copy, and a key that sorts copies in a fixed order.
+        self.identity = self.message, self.header.broker, self.header.topic
+        self.rank = [step.number for step in self.path]
 
 
 class Run(NamedTuple):
@@ -90,6 +99,24 @@ def ends_of(link):
 
 def first_up(brokers, failed):
     return next((broker for broker in brokers if broker not in failed), None)
+
+
+def networks_of(document):
+    """Return a function that builds a `Network`. The generator tries many files on one network, and those share it."""
+    brokers = {name: broker | {"tags": []} for name, broker in document["brokers"].items()}
+    text = json.dumps({"brokers": brokers, "links": document["links"], "routing": document["routing"]})
+    has_demand = any("demand_hops" in link for link in document["links"])
+
+    def network(failed, subscriptions, placed):
+        demand = tuple(subscriptions) if has_demand and subscriptions is not None else None
+        return _shared_network(text, failed, demand, tuple((placed or {}).items()))
+
+    return network
+
+
+@lru_cache(maxsize=200)
+def _shared_network(text, failed, subscriptions, placed):
+    return Network(json.loads(text), failed, subscriptions, dict(placed))
 
 
 class Network:
@@ -117,7 +144,7 @@ class Network:
         arcs = [arc for arcs in self.leaving.values() for arc in arcs]
         self._deduplicating = {arc.receiver for arc in arcs if arc.link.get("deduplicated")}
         self._combinations = {broker: [*_combinations(self.leaving[broker])] for broker in self.brokers}
-        self._runs = {}
+        self._runs, self._repeats = {}, {}
 
     def _add_link(self, number, link, failed):
         # `between` applies every key in both directions: also `add`, `strip` and `choice`. It does not undo a renaming.
@@ -149,13 +176,41 @@ class Network:
                 reached += {arc.receiver for arc in self.leaving[broker]}.difference(reached)
         return set(reached)
 
+    def onward(self, step):
+        """Return the brokers to which later links could take a copy under the name that a step has given it.
+
+        They do not lead back through the sender. Nor do they include a link that renames all that it forwards.
+        """
+        reached = [step.header.broker]
+        for broker in reached:
+            keeping = (arc for arc in self.leaving[broker] if not _always_renames(arc))
+            reached += {arc.receiver for arc in keeping}.difference(reached, [step.sender])
+        return set(reached)
+
+    def picks_of(self, broker):
+        """Return the links that a broker uses under each combination of picks."""
+        return [picked for picked, _ in self._combinations[broker]]
+
     def runs(self, broker, topic, order=None):
         """Return every run of one message. Copies arrive in any order, or sorted by the key `order` with any ties."""
         order = order if self._deduplicating else None
         if (broker, topic, order) not in self._runs:
             published = Copy(Header(broker, topic), time=self._processing(broker))
+            self._runs[broker, topic, order] = None  # A search that gives up does so at once the next time.
             self._runs[broker, topic, order] = self._search(published, order)
+        if self._runs[broker, topic, order] is None:
+            raise TooLarge
         return self._runs[broker, topic, order]
+
+    def repeats(self, broker, topic):
+        """Return whether a message loops, and each broker and name that gets two copies of it in one run."""
+        if (broker, topic) not in self._repeats:
+            runs, repeated = self.runs(broker, topic), set()
+            for run in runs:
+                counts = Counter((copy.header.broker, copy.header.topic) for copy in run.copies if not copy.loops)
+                repeated |= {arrival for arrival, count in counts.items() if count > 1}
+            self._repeats[broker, topic] = any(copy.loops for run in runs for copy in run.copies), sorted(repeated)
+        return self._repeats[broker, topic]
 
     def _processing(self, broker):
         return exact(self.brokers[broker].get("processing_ms", 0))
@@ -168,8 +223,9 @@ class Network:
             if len(tried) > MAX_STEPS:
                 raise TooLarge
             accepted, in_flight, deprives = waiting.pop()
-            seen = {_identity(copy) for copy in accepted}
-            in_flight = {copy for copy in in_flight if not (copy.is_deduplicated and _identity(copy) in seen)}
+            # A record matters only to a broker that drops copies.
+            seen = {copy.identity for copy in accepted} if self._deduplicating else ()
+            in_flight = {copy for copy in in_flight if not (copy.is_deduplicated and copy.identity in seen)}
             if not in_flight:
                 runs.append(Run(accepted, deprives))
             for copy in self._next_arrivals(in_flight, seen, order):
@@ -183,8 +239,8 @@ class Network:
 
     def _next_arrivals(self, in_flight, seen, order):
         """Return the copies that may arrive next. It does not matter when a copy arrives that can displace no other."""
-        for copy in sorted(in_flight, key=lambda copy: [step.number for step in copy.path]):
-            if copy.header.broker not in self._deduplicating or _identity(copy) in seen:
+        for copy in sorted(in_flight, key=attrgetter("rank")):
+            if copy.header.broker not in self._deduplicating or copy.identity in seen:
                 return [copy]
         if order and in_flight:
             first = min(map(order, in_flight))
@@ -219,7 +275,7 @@ class Network:
                     continue
                 served.add((arc.receiver, topic))
             if not (self._goes_back(header, arc) or self._revisits(header, arc)):
-                sending.append((arc, Step(arc.number, self._header_after(header, arc, topic), renaming)))
+                sending.append((arc, Step(arc.number, self._header_after(header, arc, topic), renaming, arc.sender)))
         return sending
 
     def _exceeds_hop_limit(self, header, arc):
@@ -305,8 +361,9 @@ class Network:
         return not any(link.get("deduplicated") for link in cycle)
 
 
-def _identity(copy):
-    return copy.message, copy.header.broker, copy.header.topic
+def _always_renames(arc):
+    renamings = {item.renaming for item in arc.filters or ()} - {None}
+    return bool(renamings) and Renaming() not in renamings
 
 
 def _is_unguarded(link):

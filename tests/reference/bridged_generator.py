@@ -5,295 +5,33 @@ the others are kept only if the reference finds no fault. A faulty file is a sou
 """
 
 import copy
+import json
 import random
 from functools import lru_cache
-from itertools import combinations
 
 from tests.reference.bridged import Reference, as_list, faults_of
 from tests.reference.bridged_flow import TooLarge, connection_of, ends_of
-from tests.reference.bridged_topics import MANY_LEVELS, ONE_LEVEL, SEPARATORS, separator_of
+from tests.reference.bridged_networks import (
+    CLIENT_FILTERS,
+    NETWORK_EDITS,
+    PROPERTY_EDITS,
+    add_connection,
+    add_further_link,
+    add_latencies,
+    add_link,
+    add_parallel_link,
+    any_broker,
+    remove_link,
+    skeleton,
+    some_brokers,
+    spelt,
+)
+from tests.reference.bridged_specs import BODIES
+from tests.reference.bridged_topics import SEPARATORS
 
-#: Filters, with MQTT's wildcards. The clients use `a` and `b`, and the renamings add `p` and `q`.
-CLIENT_FILTERS = ["a/#", "a/#", "a/#", "a/x", "a/x", "a/y", "a/+", "b/#", "b/x", "+/x", "#"]
-LINK_FILTERS = ["a/#", "a/#", "b/#", "#", "#", "a/x", "a/y", "a/+", "+/x", "p/#", "p/a/#"]
 #: An edit that breaks a sound file is tried again this many times.
 TRIES = 8
-
-
-def spelt(document, text, syntax=None):
-    """Translate a filter or topic from MQTT to a syntax, by default that of the topology."""
-    routing_syntax = document["routing"].get("syntax", "mqtt")
-    syntax = syntax or routing_syntax
-    wildcards = {"+": ONE_LEVEL[syntax], "#": MANY_LEVELS[syntax]}
-    return separator_of(syntax, routing_syntax).join(wildcards.get(level, level) for level in text.split("/"))
-
-
-def _hubs(document):
-    return [name for name in document["brokers"] if name.startswith("hub")]
-
-
-def _broker(document, rng):
-    return rng.choice([*document["brokers"]])
-
-
-def _some_brokers(document, rng):
-    return rng.sample([*document["brokers"]], rng.choice([1, 1, 2]))
-
-
-def _add_link(document, **keys):
-    number = 1 + max((int(link["id"].removeprefix("link")) for link in document["links"]), default=0)
-    document["links"].append({"id": f"link{number}", **keys})
-    return document["links"][-1]
-
-
-def _uplinks(document):
-    """Return each link of an edge, with that edge and its hub."""
-    ends = [(link, *sorted(ends_of(link))) for link in document["links"]]
-    return [(link, edge, hub) for link, edge, hub in ends if edge.startswith("edge") and hub.startswith("hub")]
-
-
-def _other_hub(document, rng, hub):
-    return rng.choice([name for name in _hubs(document) if name != hub])
-
-
-def _skeleton(rng):
-    hubs = ["hub1", "hub2", "hub3"][: rng.choice([2, 2, 3])]
-    edges = ["edge1", "edge2", "edge3"][: rng.randint(1, 5 - len(hubs))]
-    routing = {"protocol": "relay", "guard": {"split_horizon": "connection"}}
-    document = {"momlint": 1, "brokers": {name: {} for name in hubs + edges}, "routing": routing, "links": []}
-    for pair in combinations(hubs, 2):
-        if len(hubs) == 2 or pair != ("hub1", "hub3"):
-            _add_link(document, between=[*pair])
-    for edge in edges:
-        ends = [edge, rng.choice(hubs)]
-        if rng.random() < 0.6:
-            _add_link(document, between=ends)
-        else:
-            _add_link(document, **dict(zip(("from", "to"), rng.sample(ends, 2), strict=True)))
-    return document
-
-
-# Edits of the network
-
-
-def _link_key(key, *values):
-    """Return an edit that gives one link a key."""
-
-    def edit(document, rng):
-        rng.choice(document["links"])[key] = rng.choice(values)
-
-    return edit
-
-
-def _broker_key(key, *values):
-    def edit(document, rng):
-        document["brokers"][_broker(document, rng)][key] = rng.choice(values)
-
-    return edit
-
-
-def _guard_key(key, *values):
-    def edit(document, rng):
-        owner = document["routing"] if rng.random() < 0.6 else document["brokers"][_broker(document, rng)]
-        owner.setdefault("guard", {})[key] = rng.choice(values)
-
-    return edit
-
-
-def _further_link(document, rng):
-    ends = rng.sample([*document["brokers"]], 2)
-    keys = {"between": ends} if rng.random() < 0.4 else {"from": ends[0], "to": ends[1]}
-    _add_link(document, **keys)
-
-
-def _parallel_link(document, rng):
-    link = rng.choice(document["links"])
-    _add_link(document, **{key: copy.deepcopy(value) for key, value in link.items() if key != "id"})
-
-
-def _once(document, rng):
-    _parallel_link(document, rng)
-    _guard_key("once", True, True, True, False)(document, rng)
-
-
-def _connection(document, rng):
-    """Split a two-way link into the two links of a connection, or put two links into one."""
-    link = rng.choice(document["links"])
-    link["connection"] = f"of-{link['id']}"
-    if "between" in link and rng.random() < 0.7 and not isinstance(link.get("latency_ms"), dict):
-        link["from"], link["to"] = link.pop("between")
-        keys = {key: copy.deepcopy(value) for key, value in link.items() if key != "id"}
-        _add_link(document, **keys | {"from": link["to"], "to": link["from"]})
-    else:
-        rng.choice(document["links"])["connection"] = link["connection"]
-
-
-def _alternatives(document, rng):
-    for link, _, hub in _uplinks(document):
-        if rng.random() < 0.8:
-            others = [name for name in _hubs(document) if name != hub]
-            link["alternatives"] = {hub: rng.sample(others, rng.choice([1, 1, len(others)]))}
-
-
-def _returns(document, rng):
-    """State whether the links with standbys return. Mostly they do not."""
-    if not any("alternatives" in link for link in document["links"]):
-        _alternatives(document, rng)
-    for link in document["links"]:
-        if "alternatives" in link and rng.random() < 0.8:
-            link["returns"] = rng.random() < 0.15
-
-
-def _second_uplink(document, rng, link, hub):
-    """Add a link like `link`, but to another hub."""
-    other = _other_hub(document, rng, hub)
-    ends = [other if end == hub else end for end in ends_of(link)]
-    return _add_link(document, **({"between": ends} if "between" in link else {"from": ends[0], "to": ends[1]}))
-
-
-def _deduplicated(document, rng):
-    for link, _, hub in _uplinks(document):
-        if rng.random() < 0.5 and len(document["links"]) < 7:
-            _second_uplink(document, rng, link, hub)
-    share = rng.choice([0.5, 0.9, 1, 1])
-    for link in document["links"]:
-        if rng.random() < share:
-            link["deduplicated"] = True
-
-
-def _choice(document, rng):
-    """Let an edge send to either of two hubs, or put any link into a choice."""
-    uplinks = [(link, edge, hub) for link, edge, hub in _uplinks(document) if link.get("from", edge) == edge]
-    if not uplinks or rng.random() < 0.2:
-        sender = rng.choice(ends_of(rng.choice(document["links"])))
-        links = [link for link in document["links"] if sender in link.get("between", [link.get("from")])]
-        links = rng.sample(links, min(2, len(links)))
-    else:
-        link, edge, hub = rng.choice(uplinks)
-        if "between" in link and rng.random() < 0.7 and not isinstance(link.get("latency_ms"), dict):
-            del link["between"]
-            link.update({"from": edge, "to": hub})
-        links = [link, _second_uplink(document, rng, link, hub)]
-    for link in links:
-        link["choice"] = {"group": f"of-{links[0]['id']}"}
-
-
-def _choice_key(key, *values):
-    def edit(document, rng):
-        if not any("choice" in link for link in document["links"]):
-            _choice(document, rng)
-        for link in [link for link in document["links"] if "choice" in link][rng.randrange(2) :: rng.randint(1, 2)]:
-            link["choice"][key] = rng.choice(values)
-
-    return edit
-
-
-def _add_filter(document, rng, **keys):
-    """Put a filter first in a link. The link mostly keeps forwarding the other topics."""
-    link = rng.choice(document["links"])
-    syntax = link.get("syntax")
-    item = {"filter": spelt(document, rng.choice(LINK_FILTERS), syntax)}
-    for key, value in keys.items():
-        is_topic = key in ("strip", "add", "to")
-        item[key] = spelt(document, value, keys.get("to_syntax", syntax)) if is_topic else value
-    rest = [{"filter": spelt(document, "#", syntax)}] * (rng.random() < (0.9 if "deny" in keys else 0.4))
-    link["topics"] = [item, *link.get("topics", [filter_ for filter_ in rest if filter_["filter"] != item["filter"]])]
-
-
-def _filter_with(**options):
-    def edit(document, rng):
-        _add_filter(document, rng, **{key: rng.choice(values) for key, values in options.items()})
-
-    return edit
-
-
-def _link_syntax(document, rng):
-    link = rng.choice(document["links"])
-    link["syntax"] = rng.choice([*SEPARATORS])
-    texts = dict.fromkeys([rng.choice(LINK_FILTERS), rng.choice(["a/#", "#"])])
-    link["topics"] = [{"filter": spelt(document, text, link["syntax"])} for text in texts]
-    if link["syntax"] == "amqp" and rng.random() < 0.3:
-        link["topics"].insert(0, {"filter": "#.x", "deny": rng.random() < 0.5})
-
-
-def _prefix(document, rng):
-    """Give some brokers a prefix. Without a renaming, only brokers with the same prefix understand each other."""
-    names = rng.choice([[*document["brokers"]], _some_brokers(document, rng)])
-    for name in names:
-        document["brokers"][name]["prefix"] = spelt(document, "p/")
-
-
-def _counter(document, rng):
-    for link in rng.sample(document["links"], 2):
-        link["counter"] = rng.choice(["red", "red", "blue"])
-        if rng.random() < 0.6:
-            link["max_hops"] = rng.randint(1, 2)
-
-
-def _demand(document, rng):
-    for link in document["links"]:
-        if rng.random() < 0.7:
-            link["demand_hops"] = rng.choice([1, 2, 3, 3])
-
-
-def _latencies(document, rng):
-    latencies = [0, 0.1, 0.2, 1, 1, 3, 20]
-    for link in document["links"]:
-        link["latency_ms"] = rng.choice(latencies)
-        if "between" in link and rng.random() < 0.2:
-            directions = [link["between"], link["between"][::-1]]
-            link["latency_ms"] = {"->".join(ends): rng.choice(latencies) for ends in directions}
-
-
-def _site(document, rng):
-    for name in _some_brokers(document, rng):
-        document["brokers"][name]["site"] = rng.choice(["north", "north", "south"])
-
-
-def _remove_link(document, rng):
-    link = rng.choice(document["links"])
-    failures = document.get("failures", {})
-    named = [*failures.get("colours", {}).values(), *document.get("groups", {}).values()]
-    if len(document["links"]) > 2 and not any({link["id"], connection_of(link)} & {*names} for names in named):
-        document["links"].remove(link)
-
-
-#: Each edit with the share of the files that get it.
-NETWORK_EDITS = [
-    (_further_link, 0.25),
-    (_deduplicated, 0.3),
-    (_choice, 0.2),
-    (_choice_key("optional", True), 0.08),
-    (_choice_key("fallback", True), 0.08),
-    (_choice_key("alternative", "first", "first", "second"), 0.08),
-    (_alternatives, 0.35),
-    (_returns, 0.18),
-    (_connection, 0.25),
-    (_link_syntax, 0.15),
-    (_filter_with(), 0.35),
-    (_filter_with(deny=[True]), 0.15),
-    (_filter_with(add=["p/", "p/", "q/"]), 0.2),
-    (_filter_with(strip=["a/", "p/"]), 0.1),
-    (_filter_with(strip=["a/", "p/"], add=["b/", "q/"]), 0.06),
-    (_filter_with(to=["a/x", "b/x", "q"]), 0.08),
-    (_filter_with(to=["a/x", "b/x"], to_syntax=["mqtt", "amqp"]), 0.06),
-    (_once, 0.12),
-    (_prefix, 0.12),
-    (_site, 0.2),
-    (_broker_key("transit", False), 0.15),
-    (_broker_key("external", True), 0.1),
-    (_broker_key("processing_ms", 0.1, 2), 0.12),
-    (_guard_key("split_horizon", "none", "link", "link", "connection"), 0.2),
-    (_guard_key("hops", 1, 2, 3, 3), 0.2),
-    (_guard_key("visited", "broker", "broker", "site", "none"), 0.25),
-    (_link_key("max_hops", 1, 2, 3), 0.15),
-    (_link_key("unguarded", True), 0.12),
-    (_link_key("forgets", True), 0.12),
-    (_link_key("echo", True), 0.12),
-    (_counter, 0.12),
-    (_demand, 0.15),
-    (_latencies, 0.25),
-]
+TWINS = "edge4", "edge5"
 
 
 # Edits of the clients
@@ -309,7 +47,7 @@ def _add_entry(document, text, **keys):
 
 def _route(document, rng):
     """Return a filter, its publishers, and other brokers. Mostly, links lead there."""
-    publishers = _some_brokers(document, rng)
+    publishers = some_brokers(document, rng)
     network = Reference(document).normal.network
     others = [name for name in document["brokers"] if name != publishers[0]]
     reached = [name for name in others if all(name in network.reachable(publisher) for publisher in publishers)]
@@ -344,7 +82,7 @@ def _reserved_entry(document, rng):
 
 
 def _entry_without_publishers(document, rng):
-    _add_entry(document, spelt(document, rng.choice(CLIENT_FILTERS)), subscribers=_some_brokers(document, rng))
+    _add_entry(document, spelt(document, rng.choice(CLIENT_FILTERS)), subscribers=some_brokers(document, rng))
 
 
 def _add_interest(document, rng, section, broker, text):
@@ -364,14 +102,60 @@ def _lists(document, rng):
         _add_interest(document, rng, "subscriptions", broker, wanted)
 
 
+def _renamed_sites(document, rng):
+    """Let some edges publish under one name, rename that on their links, and subscribe to the new name elsewhere."""
+    text, renaming = rng.choice(["a/#", "a/x", "b/#"]), rng.choice([{}, {}, {"strip": "a/"}]) | {"add": "q/"}
+    uplinks = [link for link in document["links"] if min(ends_of(link)).startswith("edge") and "syntax" not in link]
+    for link in rng.sample(uplinks, min(2, len(uplinks))):
+        item = {key: spelt(document, value) for key, value in ({"filter": text} | renaming).items()}
+        link["topics"] = [item, *link.get("topics", [{"filter": spelt(document, "#")}])]
+        _add_interest(document, rng, "publications", min(ends_of(link)), text)
+    for broker in some_brokers(document, rng):
+        _add_interest(document, rng, "subscriptions", broker, "q/#")
+
+
+def _twins(document, rng):
+    """Give an edge two twins, with the same links and clients. Of three alike leaves, a reduction omits one."""
+    edges = [name for name in document["brokers"] if name.startswith("edge")]
+    reference = Reference(document)
+    with_clients = sorted({client.home for client in reference.publishers + reference.subscribers}.intersection(edges))
+    edge = rng.choice(with_clients or edges)
+    for twin in TWINS if TWINS[0] not in edges else ():
+        _add_twin(document, edge, twin)
+
+
+def _add_twin(document, edge, twin):
+    def for_twin(item):
+        return json.loads(json.dumps(item).replace(edge, twin))
+
+    document["brokers"][twin] = for_twin(document["brokers"][edge])
+    for link in [link for link in document["links"] if edge in ends_of(link)]:
+        keys = {key: value for key, value in for_twin(link).items() if key != "id"}
+        add_link(document, **keys | ({"connection": f"{keys['connection']}-{twin}"} if "connection" in keys else {}))
+    for items in (document.get("publications", []), document.get("subscriptions", [])):
+        items += [for_twin(item) for item in items if item["at"] == edge]
+    lists = [value for entry in document.get("topics", {}).values() for value in entry.values()]
+    for names in (*lists, document.get("failures", {}).get("unprotected")):
+        if isinstance(names, list) and edge in names:
+            names.append(twin)
+
+
+def _odd_twin(document, rng):
+    """Change one property of the last twin or of its links."""
+    links = [link for link in document["links"] if TWINS[-1] in ends_of(link)]
+    part = {"routing": {**document["routing"], "guard": {}}, "links": links}
+    if links:
+        rng.choice(PROPERTY_EDITS)(part | {"brokers": {TWINS[-1]: document["brokers"][TWINS[-1]]}}, rng)
+
+
 def _publication(document, rng):
-    _add_interest(document, rng, "publications", _broker(document, rng), rng.choice(CLIENT_FILTERS))
+    _add_interest(document, rng, "publications", any_broker(document, rng), rng.choice(CLIENT_FILTERS))
 
 
 def _subscription(document, rng):
     text = rng.choice(CLIENT_FILTERS)
     return _add_interest(
-        document, rng, "subscriptions", _broker(document, rng), rng.choice([text, _renamed(rng, text)])
+        document, rng, "subscriptions", any_broker(document, rng), rng.choice([text, _renamed(rng, text)])
     )
 
 
@@ -399,6 +183,14 @@ def _secret_entry(document, rng):
     _add_entry(document, spelt(document, rng.choice(CLIENT_FILTERS)), publishers=[publisher], never=[forbidden])
 
 
+def _forged_entry(document, rng):
+    """Forbid that another broker's messages arrive on the topics of an entry."""
+    entry = _any_entry(document, rng)
+    key = next(key for key, other in document["topics"].items() if other is entry)
+    publisher, forbidden = rng.sample([*document["brokers"]], 2)
+    _add_entry(document, entry.get("topic", key), publishers=[publisher], never=[forbidden])
+
+
 def _never_others(document, rng):
     entry = _any_entry(document, rng)
     others = [name for name in document["brokers"] if name not in entry.get("publishers", ())]
@@ -413,7 +205,7 @@ def _hop_budget(document, rng):
 
 def _latency_budget(document, rng):
     if not all("latency_ms" in link for link in document["links"]):
-        _latencies(document, rng)
+        add_latencies(document, rng)
     normal, failure = sorted(rng.choices([0.3, 1, 2, 3, 4, 6, 21, 24, 45], k=2))
     entry = _any_entry(document, rng)
     if entry.get("subscribers"):
@@ -427,12 +219,14 @@ CLIENT_EDITS = [
     (_renamed_entry, 0.15),
     (_reserved_entry, 0.06),
     (_lists, 0.2),
+    (_renamed_sites, 0.12),
     (_publication, 0.2),
     (_subscription, 0.2),
     (_local_subscription, 0.1),
     (_entry_without_publishers, 0.2),
     (_never, 0.2),
     (_secret_entry, 0.1),
+    (_forged_entry, 0.12),
     (_never_others, 0.15),
     (_hop_budget, 0.2),
     (_latency_budget, 0.2),
@@ -466,7 +260,7 @@ def _tolerate(document, rng):
     """Add a case. Sometimes list the ends of the routes that it cuts as unprotected."""
     case = rng.choice(
         [{"links": 1}] * 4 + [{"brokers": 1}] * 4 + [{"groups": 1}, {"sites": 1}, {"links": 1, "groups": 1}]
-        + [{"links": 1, "brokers": 1, "among": [_broker(document, rng)]}]
+        + [{"links": 1, "brokers": 1, "among": [any_broker(document, rng)]}]
     )  # fmt: skip
     own_brokers = [name for name, broker in document["brokers"].items() if not broker.get("external")]
     if "brokers" in case and ("among" in case or rng.random() < 0.5):
@@ -490,8 +284,8 @@ def _unprotected(document, rng):
     failures = _failures(document)
     if "tolerate" not in failures:
         _tolerate(document, rng)
-    listed = {*failures.get("unprotected", ())} ^ {*_some_brokers(document, rng)}
-    failures["unprotected"] = sorted(listed or {_broker(document, rng)})
+    listed = {*failures.get("unprotected", ())} ^ {*some_brokers(document, rng)}
+    failures["unprotected"] = sorted(listed or {any_broker(document, rng)})
 
 
 def _takeover(document, rng):
@@ -516,6 +310,48 @@ FAILURE_EDITS = [
 ]
 
 
+# Edits of the specifications and custom rules
+
+
+def _specification(document, rng):
+    """Add a formula about the messages of a publisher."""
+    reference = Reference(document)
+    publisher = rng.choice(reference.checked_publishers)
+    conditions = [f"src = {publisher.home}"]
+    if publisher.filter and publisher.has_prefix and rng.random() < 0.7:
+        conditions.append(f'topic = "{publisher.filter.text}"')
+    colours = [*reference.failures.get("colours", ())]
+    if rng.random() < 0.3:
+        conditions.append(rng.choice(["colour = normal", *(f"colour != {name}" for name in colours)]))
+    body = rng.choice([*BODIES]).format(any_broker(document, rng))
+    logic = "ltl" if body[0] in "FG" else "ctl"
+    document.setdefault("specs", []).append({logic: f"{' & '.join(conditions)} -> {body}"})
+
+
+def _selector(document, rng):
+    """Tag an entry and return the parameter that selects it, or sometimes nothing."""
+    if not document.get("topics") or rng.random() < 0.25:
+        return {}
+    rng.choice([*document["topics"].values()])["tags"] = ["pii"]
+    return {"topics": {"tags": ["pii"]}}
+
+
+def _stays_within(document, rng):
+    outside = any_broker(document, rng)
+    for name, broker in document["brokers"].items():
+        broker["tags"] = ["overseas" if name == outside else "home"]
+    document.setdefault("rules", {})["stays-within"] = _selector(document, rng) | {"brokers": {"tags": ["home"]}}
+
+
+def _hops_within(document, rng):
+    between = {"between": "sites"} if rng.random() < 0.3 else {}
+    limit = {"at_most": rng.choice([1, 1, 2, 2, 3])}
+    document.setdefault("rules", {})["hops-within"] = _selector(document, rng) | limit | between
+
+
+PROMISE_EDITS = [(_specification, 0.25), (_stays_within, 0.2), (_hops_within, 0.2)]
+
+
 def _edited(document, rng, edit, *, sound):
     """Return a copy after an edit, if the edit can make it `sound` or faulty as asked. Otherwise return None."""
     for _ in range(TRIES if sound else 2):
@@ -535,6 +371,11 @@ def _switched_on(edits, rng):
     return [edit for edit, share in edits if rng.random() < share]
 
 
+def is_reduced(seed):
+    """Return whether a seed runs with the reductions forced on. That is one in four sound and faulty files."""
+    return seed // 2 % 4 == 3
+
+
 @lru_cache(maxsize=1)
 def _sound_file(number):
     rng = random.Random(f"sound {number}")
@@ -547,9 +388,10 @@ def _sound_file(number):
     else:
         first_edit = _lists if first_edit is _subscription else first_edit
         later_edits += _switched_on(FAILURE_EDITS, rng)
+    later_edits += _switched_on([*PROMISE_EDITS, (_twins, 0.7 if is_reduced(2 * number) else 0.03)], rng)
     document = None
     while document is None:
-        network = _skeleton(rng)
+        network = skeleton(rng)
         if syntax != "mqtt":
             network["routing"]["syntax"] = syntax
         for edit in network_edits:
@@ -569,13 +411,16 @@ def generate(seed):
         return document
     rng = random.Random(f"faulty {seed}")
     # An edit of the network could rename a connection that a colour names.
-    edits = [edit for edit, _ in NETWORK_EDITS if edit is not _connection]
+    edits = [edit for edit, _ in NETWORK_EDITS if edit is not add_connection]
     # Most edits lose a message, so the edits that cause other faults get more weight.
-    edits += [_remove_link] * 2 + [_further_link] * 8 + [_parallel_link] * 3
+    edits += [remove_link] * 2 + [add_further_link] * 8 + [add_parallel_link] * 3
     if Reference(document).declares_publishers:
         edits += [edit for edit, _ in CLIENT_EDITS * 2 + FAILURE_EDITS * 2] + [_hop_budget, _latency_budget] * 5
     else:
         edits += [_subscription] * 10
+    edits += [edit for edit, _ in PROMISE_EDITS] * 4
+    if TWINS[-1] in document["brokers"]:
+        edits += [_odd_twin] * 10 * len(edits)
     while True:
         if faulty := _edited(document, rng, rng.choice(edits), sound=False):
             return faulty
@@ -583,7 +428,8 @@ def generate(seed):
 
 def features_of(document):
     """Return the keys that a file uses, each with the section that holds it."""
-    features = set(document) & {"topics", "publications", "subscriptions", "groups"}
+    features = set(document) & {"topics", "publications", "subscriptions", "groups", "specs"}
+    features.update(document.get("rules", ()))
     owners = {
         "routing": [document["routing"]],
         "broker": document["brokers"].values(),

@@ -1,6 +1,6 @@
 """Tests the laws of the language on a series of random bridged files.
 
-    python -m tests.reference.bridged_laws FIRST COUNT [--law NAME] [--shrink]
+    python -m tests.reference.bridged_laws FIRST COUNT [--law NAME] [--each COUNT] [--reference] [--shrink]
 
 A law compares answers of momlint with each other, so it also catches a mistake that the reference shares. Each law is
 a function of a file, its seed and its report. It returns a line for each violation, or None if it says nothing about
@@ -11,13 +11,22 @@ import copy
 import random
 import re
 import sys
-from collections import Counter
+from collections import defaultdict
 
 from tests.reference.bridged import Reference, as_list
 from tests.reference.bridged_agreement import agreement
-from tests.reference.bridged_comparison import advice_of, check, entry_states, is_undecided, reported_kinds
-from tests.reference.bridged_generator import CLIENT_FILTERS, spelt
-from tests.reference.bridged_series import is_reduced, parser_of, run
+from tests.reference.bridged_comparison import (
+    advice_of,
+    check,
+    disagreements,
+    entry_states,
+    is_undecided,
+    reported_kinds,
+)
+from tests.reference.bridged_generator import is_reduced
+from tests.reference.bridged_networks import CLIENT_FILTERS, spelt
+from tests.reference.bridged_scope_laws import breaking_never_helps, exit_status, one_scope
+from tests.reference.bridged_series import parser_of, run
 
 #: The kinds of fault that no further requirement may remove. A loss may turn into another kind of loss.
 LASTING = {
@@ -25,6 +34,9 @@ LASTING = {
     "loop": {"loop"},
     "duplicate": {"duplicate", "loop"},
     "leak": {"leak"},
+    "escape": {"escape"},
+    "detour": {"detour"},
+    "specification": {"specification"},
 }
 #: Other names. The brokers change their alphabetical order.
 NAMES = {"hub1": "zinc", "hub2": "tin", "hub3": "iron", "edge1": "lead", "edge2": "gold", "edge3": "brass"}
@@ -93,9 +105,29 @@ def _as_entries(document):
     return moved
 
 
+def _leaks_alike(document, seed, report):
+    """Declare the publishers of the entries with ``arrives_as`` as publications too. That binds them to no more."""
+    listed = copy.deepcopy(document)
+    for key, entry in document["topics"].items():
+        for broker in entry["publishers"] if "arrives_as" in entry else ():
+            item = {"at": broker, "filter": entry.get("topic", key)}
+            if item not in listed.setdefault("publications", []):
+                listed["publications"].append(item)
+    after = check(listed, reduced=is_reduced(seed))
+    is_new = "leak" in reported_kinds(after) - reported_kinds(report)
+    return ["`arrives_as` hides a leak"] if is_new and not is_undecided(report) else []
+
+
 def spelling(document, seed, report):
     """One promise gets one verdict, as entries, as lists, or as a mixture."""
-    plain = _without_renaming(document)
+    reference = Reference(document)
+    if any("arrives_as" in entry for entry in reference.entries.values()) and reference.prohibitions:
+        return _leaks_alike(document, seed, report)
+    # Entries with only one kind of client mean the same as the lists, also if links rename topics.
+    plain = document if reference.renamings and not reference.entries else _without_renaming(document)
+    # Only an entry counts as a client that `stays-within` selects.
+    if "topics" not in plain.get("rules", {}).get("stays-within", {"topics": {}}):
+        plain = plain | {"rules": {name: rule for name, rule in plain["rules"].items() if name != "stays-within"}}
     spellings = {"lists": _as_lists(plain, random.Random(seed)), "entries": _as_entries(plain)}
     spellings = {name: other for name, other in spellings.items() if other != plain}
     if not spellings:
@@ -144,6 +176,9 @@ def more_never_helps(document, seed, report):
     if is_undecided(after):
         return []
     removed = [kind for kind, alike in LASTING.items() if not alike & reported_kinds(after)]
+    # A formula whose premise no declared message meets is about all topics. A publication may end that.
+    if "publication" in addition and not all(map(Reference(document).normal.topics_of, Reference(more).specifications)):
+        removed = [kind for kind in removed if kind != "specification"]
     return [f"a {addition} removes a {kind}" for kind in removed if kinds & (LASTING[kind] - {"loop"} | {kind})]
 
 
@@ -177,7 +212,7 @@ def irrelevance(document, seed, report):
         other.setdefault("failures", {}).setdefault("colours", {})["green"] = []
     filters = [client.filter for client in reference.publishers + reference.subscribers]
     if reference.declares_publishers and not any(pattern.matches("unrelated") for pattern in filters):
-        other["brokers"] |= {"sender": {}, "receiver": {}}
+        other["brokers"] |= {"sender": {"tags": ["home"]}, "receiver": {"tags": ["home"]}}
         for name in ("wire", "radio"):
             other["links"].append({"id": name, "from": "sender", "to": "receiver", "deduplicated": True})
         for name in ("sender", "receiver"):
@@ -221,25 +256,33 @@ def no_silent_doubt(document, seed, report):
     return [f"{report.verdict.status.value} without a finding"]
 
 
-LAWS = {law.__name__: law for law in (spelling, more_never_helps, irrelevance, size, agreement, no_silent_doubt)}
+#: The laws that need no further check, and those that check a further file or run a further command.
+QUICK_LAWS = no_silent_doubt, exit_status, breaking_never_helps
+COSTLY_LAWS = spelling, more_never_helps, irrelevance, size, agreement, one_scope
+LAWS = {law.__name__: law for law in (*QUICK_LAWS, *COSTLY_LAWS)}
 
 
 def main():
     parser = parser_of(__doc__)
     parser.add_argument("--law", action="append", choices=LAWS, help="test only this law")
-    arguments, tested = parser.parse_args(), Counter()
+    parser.add_argument("--each", type=int, help="stop testing a law once it has applied to this many files")
+    parser.add_argument("--reference", action="store_true", help="also compare each file with the reference")
+    arguments, tested = parser.parse_args(), defaultdict(set)
 
     def violations(document, seed, report):
-        lines = []
+        lines = disagreements(document, report) if arguments.reference else []
         for name in arguments.law or LAWS:
+            if len(tested[name] - {seed}) == arguments.each:
+                continue
             found = LAWS[name](document, seed, report)
-            tested[name, seed] = found is not None
+            if found is not None:
+                tested[name].add(seed)
             lines += [f"{name}: {line}" for line in found or ()]
         return lines
 
     code = run(arguments, violations)
     for name in arguments.law or LAWS:
-        print(f"{name} applied to {sum(count for (law, _), count in tested.items() if law == name)} files")
+        print(f"{name} applied to {len(tested[name])} files")
     return code
 
 

@@ -4,20 +4,17 @@ python -m tests.reference.bridged_series FIRST COUNT [--shrink]
 """
 
 import argparse
+import gc
 import sys
 from collections import Counter
 from itertools import combinations
 
+from momlint.base.errors import UsageError
 from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided, text_of
 from tests.reference.bridged_flow import TooLarge
-from tests.reference.bridged_generator import features_of, generate
+from tests.reference.bridged_generator import features_of, generate, is_reduced
 from tests.reference.shrinking import shrunk
-
-
-def is_reduced(seed):
-    """Return whether a seed runs with the reductions forced on. That is one in four sound and faulty files."""
-    return seed // 2 % 4 == 3
 
 
 def smallest(document, seed, line, compare):
@@ -26,9 +23,12 @@ def smallest(document, seed, line, compare):
     def still_differs(smaller):
         try:
             next(faults_of(smaller), None)
-        except (KeyError, IndexError, ValueError, TooLarge):
+        except (KeyError, IndexError, TypeError, ValueError, TooLarge):
             return False  # The removal has left no valid file.
-        report = check(smaller, reduced=is_reduced(seed))
+        try:
+            report = check(smaller, reduced=is_reduced(seed))
+        except UsageError:
+            return False  # The same goes for a custom rule.
         if any(finding.code.startswith("MOM1") for finding in report.findings):
             return False
         try:
@@ -42,6 +42,8 @@ def smallest(document, seed, line, compare):
 def describe(document, seed):
     """Print a file, an example of each kind of its faults, and its report."""
     print(text_of(document), end="")
+    if document.get("rules"):
+        print(f"# rules: {document['rules']}")
     for fault in {(fault.kind, fault.entry): fault for fault in reversed([*faults_of(document)])}.values():
         print(f"# reference: {fault}")
     report = check(document, reduced=is_reduced(seed))
@@ -62,6 +64,7 @@ def parser_of(description):
 
 def run(arguments, compare):
     """Print the disagreements and the coverage of a series, and return the exit code."""
+    gc.set_threshold(100_000)  # The collector would spend a tenth of the time on the caches.
     classes, statuses, pairs = Counter(), Counter(), {"sound": set(), "faulty": set()}
     for seed in range(arguments.first, arguments.first + arguments.count):
         document, group = generate(seed), "faulty" if seed % 2 else "sound"

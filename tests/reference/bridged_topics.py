@@ -51,6 +51,7 @@ class Filter(NamedTuple):
     syntax: str
     routing_syntax: str
 
+    @lru_cache(maxsize=200_000)  # noqa: B019 - filters are small, and many files have the same ones
     def matches(self, topic):
         separator = separator_of(self.syntax, self.routing_syntax)
         return matches(self.syntax, self.text, topic.replace(SEPARATORS[self.routing_syntax], separator))

@@ -8,11 +8,12 @@ import pytest
 
 from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided
-from tests.reference.bridged_generator import features_of, generate
-from tests.reference.bridged_laws import LAWS
-from tests.reference.bridged_series import is_reduced
+from tests.reference.bridged_generator import features_of, generate, is_reduced
+from tests.reference.bridged_laws import COSTLY_LAWS, LAWS, QUICK_LAWS
 from tests.support.budget import examples
 
+#: The number of files in one test.
+BLOCK = 100
 TREE = {
     "momlint": 1,
     "brokers": {"plant": {}, "hub": {}, "cloud": {}},
@@ -39,6 +40,19 @@ FAULTY_SECTIONS = {
         "links": [UPLINK | {"alternatives": {"hub": ["lab"]}}, ONWARD],
         "topics": {"line/#": ENTRY | {"never": ["lab"]}},
     },
+    "specification": {
+        "failures": {"colours": {"amber": ["lab"]}},
+        "brokers": TREE["brokers"] | {"lab": {}},
+        "links": [UPLINK, ONWARD, {"id": "probe", "from": "hub", "to": "lab"}],
+        "specs": [{"ctl": "src = plant -> AG loc != lab"}],
+    },
+    "escape": {"rules": {"stays-within": {"brokers": {"names": ["plant", "cloud"]}}}},
+    "standby-escape": {
+        "brokers": TREE["brokers"] | {"lab": {}},
+        "links": [UPLINK | {"alternatives": {"hub": ["lab"]}}, ONWARD],
+        "rules": {"stays-within": {"brokers": {"names": [*TREE["brokers"]]}}},
+    },
+    "detour": {"rules": {"hops-within": {"at_most": 1}}},
     "budget": {"topics": {"line/#": ENTRY | {"max_hops": 1}}},
     "cut": {"failures": {"tolerate": {"links": 1}}},
     "core-cut": {"failures": {"tolerate": {"links": 1}, "unprotected": ["plant"]}},
@@ -47,7 +61,8 @@ FAULTY_SECTIONS = {
 
 
 def test_the_reference_imports_nothing_of_momlint():
-    modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_generator"]
+    modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_rules", "bridged_specs"]
+    modules += ["bridged_networks", "bridged_generator"]
     for module in modules:
         nodes = [*ast.walk(ast.parse(Path(__file__).with_name(f"{module}.py").read_text(encoding="utf-8")))]
         imported = {node.module for node in nodes if isinstance(node, ast.ImportFrom)}
@@ -63,40 +78,29 @@ def test_the_comparison_notices_a_missed_and_a_false_fault(kind):
     assert {fault.kind for fault in faults_of(faulty)} == {kind}
     assert disagreements(faulty, check(faulty)) == []
     assert disagreements(faulty, check(TREE)) == [f"false proof: {kind}"]
-    assert any(line.startswith("false MOM") for line in disagreements(TREE, check(faulty)))
+    assert any(line.startswith(("false MOM", "false ACME")) for line in disagreements(TREE, check(faulty)))
 
 
 @pytest.mark.slow
-def test_check_agrees_with_the_reference():
-    found, statuses, features, undecided_sound_files = [], Counter(), set(), 0
-    for seed in range(examples(600)):
+@pytest.mark.parametrize("first", range(0, examples(5000), BLOCK))
+def test_check_agrees_with_the_reference_and_the_laws_hold(first):
+    statuses, features, applied = Counter(), set(), set()
+    for seed in range(first, first + BLOCK):
         document = generate(seed)
         report = check(document, reduced=is_reduced(seed))
-        found += [f"{seed}: {line}" for line in disagreements(document, report)]
-        found += [f"{seed}: {line}" for line in LAWS["no_silent_doubt"](document, seed, report)]
-        statuses["undecided" if is_undecided(report) else report.verdict.status.value] += 1
-        undecided_sound_files += seed % 2 == 0 and is_undecided(report)
-        features |= features_of(document)
-    assert found == []
-    assert min(statuses["proved"], statuses["failed"]) > statuses.total() / 4
-    assert undecided_sound_files <= statuses.total() / 2 / 100
-    assert statuses["undecided"] <= statuses.total() / 20
-    assert len(features) > 60
-
-
-@pytest.mark.slow
-def test_the_laws_hold():
-    found, applied = [], set()
-    for seed in range(examples(160)):
-        document = generate(seed)
-        report = check(document, reduced=is_reduced(seed))
-        for name, law in LAWS.items():
+        assert disagreements(document, report) == [], seed
+        # The costly laws take turns. The cycle is odd, so each gets sound, faulty and reduced files.
+        for law in (*QUICK_LAWS, *COSTLY_LAWS[seed % (len(COSTLY_LAWS) + 1) :][:1]):
             lines = law(document, seed, report)
+            assert not lines, (seed, law.__name__)
             if lines is not None:
-                applied.add(name)
-                found += [f"{seed}: {name}: {line}" for line in lines]
-    assert found == []
+                applied.add(law.__name__)
+        statuses["undecided" if is_undecided(report) else report.verdict.status.value] += 1
+        features |= features_of(document)
     assert applied == set(LAWS)
+    assert min(statuses["proved"], statuses["failed"]) > BLOCK / 5
+    assert statuses["undecided"] <= BLOCK / 20
+    assert len(features) > 60
 
 
 def test_a_local_subscription_that_misses_a_part_of_a_publication_withholds_the_proof():

@@ -1,0 +1,159 @@
+"""The laws about what a promise covers. See `bridged_laws` for the form of a law."""
+
+import copy
+import random
+
+from momlint.analysers.bridged.lowering.listing import list_requirements
+from momlint.analysers.bridged.model.form import relay_of
+from momlint.cli.checking.check import exit_code
+from momlint.model.topology.load import load_source
+from momlint.source import read_source
+from tests.reference.bridged import Reference
+from tests.reference.bridged_comparison import RULE_CODES, check, is_undecided, kinds_of, text_of
+from tests.reference.bridged_flow import TooLarge, ends_of
+from tests.reference.bridged_generator import is_reduced
+from tests.reference.bridged_networks import spelt
+from tests.reference.bridged_topics import Renaming, link_filters
+
+#: The kinds of fault that only put a requirement in doubt.
+DOUBTS = {"partial-loss", "core-cut", "standby-leak", "standby-escape"}
+
+
+def _routes(document):
+    """Return the publisher, the subscriber and the label of each route whose loss momlint would report."""
+    (loaded,) = load_source(read_source(text_of(document).encode(), "topology.yaml"))
+    relay = relay_of(loaded.topology)
+    listed, routes = list_requirements(relay), set()
+    for requirement in (*listed.required, *listed.expected):
+        for publisher in requirement.publishers:
+            ends = {(relay.names[publisher], relay.names[end.broker]) for end in requirement.subscribers}
+            routes |= {(*pair, requirement.label) for pair in ends if pair[0] != pair[1]}
+    return None if listed.is_partial else routes
+
+
+def _renamings(document, link):
+    filters = link_filters(link, document["routing"].get("syntax", "mqtt")) or ()
+    return {item.renaming for item in filters} - {None, Renaming()}
+
+
+def _breaks(document, link):
+    """Yield each way to break a link, with the links that replace it."""
+    denial = {"filter": spelt(document, "#", link.get("syntax")), "deny": True}
+    yield "narrowing", [link | {"topics": [denial, *link.get("topics", ())]}]
+    # Without the link, only an added prefix still says for whom a message is meant.
+    renamings = {renaming for other in document["links"] for renaming in _renamings(document, other)}
+    if any(renaming.strip or renaming.to for renaming in renamings):
+        return
+    if "from" in link:
+        yield "reversing", [link | {"from": link["to"], "to": link["from"]}]
+    if not document.get("failures") and "groups" not in document:
+        yield "removing", []
+
+
+def breaking_never_helps(document, seed, report):
+    """Removing or reversing a link, or narrowing its filter, removes no required route.
+
+    A route may go if its messages needed that link to get their names, or if they still reach its subscriber's broker.
+    """
+    reference, rng = Reference(document), random.Random(seed)
+    prefixes = {broker.get("prefix") for broker in document["brokers"].values()}
+    plain_links = [link for link in document["links"] if not _renamings(document, link)]
+    if not (reference.declares_publishers and plain_links) or len(prefixes) > 1:
+        return None
+    link = rng.choice(plain_links)
+    name, replacement = rng.choice([*_breaks(document, link)])
+    position = document["links"].index(link)
+    broken = document | {"links": [*document["links"][:position], *replacement, *document["links"][position + 1 :]]}
+    before, after = _routes(document), _routes(broken)
+    if before is None or after is None:
+        return None
+    try:
+        removed = [route for route in before - after if not _may_go(reference, Reference(broken), link, *route[:2])]
+    except TooLarge:
+        return None
+    return [f"{name} a link removes a route"] if removed else []
+
+
+def _may_go(before, after, link, source, destination):
+    if not before.renamings:
+        return False
+    # Demand travels against the messages, so each link can be needed for a renaming.
+    if any("demand_hops" in other for other in before.document["links"]):
+        return True
+    for publisher in (client for client in before.publishers if client.home == source):
+        for topic in before.messages[publisher]:
+            for arrival in (arrival for run in before.normal.runs(publisher, topic) for arrival in run.copies):
+                is_last_step_renaming = arrival.path and arrival.path[-1].renaming != Renaming()
+                if is_last_step_renaming and any(
+                    before.document["links"][step.number] is link for step in arrival.path
+                ):
+                    return True
+            copies = (arrival for run in after.normal.runs(publisher, topic) for arrival in run.copies)
+            if any(arrival.header.broker == destination for arrival in copies):
+                return True
+    return False
+
+
+def _with_equivalents(document, rng):
+    """Make one promise as keys of an entry, as custom rules and as a specification. Also declare a colour."""
+    other = copy.deepcopy(document)
+    entries = other.get("topics", {})
+    keys = [key for key, entry in entries.items() if "publishers" in entry]
+    if not keys:
+        return None, None
+    key = rng.choice(keys)
+    entry, selector = entries[key], {"topics": {"tags": ["chosen"]}}
+    for name in ("never", "never_others", "max_hops", "max_latency_ms"):
+        entry.pop(name, None)
+    entry["tags"], other["rules"], other["specs"] = ["chosen"], {}, []
+    if "subscribers" in entry:
+        entry["max_hops"] = rng.randint(1, 2)
+        other["rules"]["hops-within"] = selector | {"at_most": entry["max_hops"]}
+    clients = [*entry["publishers"], *entry.get("subscribers", ())]
+    if others := [name for name in other["brokers"] if name not in clients]:
+        entry["never"] = [rng.choice(others)]
+        allowed = [name for name in other["brokers"] if name not in entry["never"]]
+        other["rules"]["stays-within"] = selector | {"brokers": {"names": allowed}}
+        premise = f'src = {entry["publishers"][0]} & topic = "{entry.get("topic", key)}"'
+        other["specs"].append({"ctl": f"{premise} -> AG loc != {entry['never'][0]}"})
+    failing = rng.choice([*ends_of(rng.choice(other["links"])), rng.choice(other["links"])["id"]])
+    other.setdefault("failures", {}).setdefault("colours", {})["further"] = [failing]
+    return {section: value for section, value in other.items() if value}, key
+
+
+def one_scope(document, seed, report):
+    """A custom rule finds the faults of the equivalent entry, and a specification those of normal operation."""
+    other, key = _with_equivalents(document, random.Random(seed))
+    if other is None:
+        return None
+    after = check(other, reduced=is_reduced(seed))
+    if is_undecided(after):
+        return None
+    found = {(finding.code, finding.severity.value) for finding in after.findings}
+    lines = []
+    for finding in after.findings:
+        if finding.affected is None or key not in finding.affected.topics:
+            continue
+        if finding.code == "MOM602" and (RULE_CODES["hops-within"], "error") not in found:
+            lines.append("hops-within misses a fault of max_hops")
+        if finding.code == "MOM819":
+            if found.isdisjoint((RULE_CODES["stays-within"], level) for level in ("error", finding.severity.value)):
+                lines.append("stays-within misses a fault of never")
+            is_normal = finding.data.keys().isdisjoint(("colour", "failed", "standby"))
+            if is_normal and _is_specified(other, key, finding) and ("MOM701", "error") not in found:
+                lines.append("a specification misses a fault in normal operation")
+    return [*dict.fromkeys(lines)]
+
+
+def _is_specified(document, key, leak):
+    return leak.data["source"] == document["topics"][key]["publishers"][0]
+
+
+def exit_status(document, seed, report):
+    """With the default settings, a refuted requirement gives exit code 1."""
+    is_refuted = any(requirement.state == "fails" for requirement in report.verdict.requirements)
+    is_refuted |= any(kinds_of(finding) - DOUBTS for finding in report.findings)
+    if not is_refuted:
+        return None
+    code = exit_code(report, "error")
+    return [] if code == 1 else [f"a refuted requirement gives exit code {code}"]
