@@ -93,12 +93,17 @@ class Meaning(NamedTuple):
         return self._replace(refutes=frozenset(), doubts=frozenset(), link=None, accepted_as="")
 
 
-#: What the findings of a custom rule mean, by their reason. A tie withholds the proof of the routes that it concerns.
+#: What the findings of a custom rule mean, by their reason. A tie or a standby withholds the proof.
 CUSTOM_MEANINGS = {
     "": Meaning(),
     "tie-breaks-rule": Meaning(
         fault="custom rule that depends on a tie",
         faults="custom rules that depend on a tie",
         doubts=frozenset({Property.DELIVERY}),
+    ),
+    "standby-breaks-rule": Meaning(
+        fault="custom rule that a standby breaks",
+        faults="custom rules that a standby breaks",
+        doubts=frozenset({Property.DELIVERY, Property.DUPLICATE_FREEDOM}),
     ),
 }

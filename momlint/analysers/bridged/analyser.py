@@ -171,7 +171,7 @@ class _BridgedAnalysis:
             if self.request.selects(policy.code) and policy.speaks_of(self.topology.topics):
                 from momlint.analysers.bridged.policies import check_policy
 
-                yield from check_policy(policy, outcomes, self.ask, self.undecided)
+                yield from check_policy(policy, outcomes, self._questions)
 
     def _filter_checks(self, outcomes: Outcomes, adviser: Adviser, reported: set[str]) -> list[_Part]:
         """Return the checks of loop prevention and link filters. `reported` names the connections with a finding."""

@@ -501,6 +501,8 @@ class Topology:
     partial_topics: bool = False
     #: The entries of `topics` that share publishers, by key.
     sharing: Mapping[str, Sharing] = field(default_factory=dict, compare=False)
+    #: The keys of the entries whose publishers serve only the subscriptions that are wider than their filter.
+    unwanted_publishers: frozenset[str] = frozenset()
     #: The clusters and stores that broker configuration declares.
     clusters: Sequence[Cluster] = ()
     #: The connections of the applications that use the brokers.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from contextlib import nullcontext
+from itertools import product
 
 import pytest
 import z3
@@ -470,3 +471,84 @@ def test_a_cut_subscription_does_not_fail_an_entry(is_local):
     )
     verdict = momlint.check_text(text).verdict
     assert (verdict.status, [entry.state for entry in verdict.requirements]) == ("failed", ["holds"])
+
+
+def site(name, **renaming):
+    return link(name, "hub", {"filter": "line/#", "add": f"sites/{name}/"} | renaming)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("onward", "expected"),
+    [
+        (link("hub", "cloud", "sites/#"), PROVED),
+        (link("hub", "cloud", "sites/leeds/#"), UNDELIVERED),
+        (link("hub", "cloud", {"filter": "sites/york/line/alarm", "deny": True}, "#"), UNDELIVERED),
+        (link("hub", "cloud", max_hops=1), UNDELIVERED),
+        (link("cloud", "hub"), PART_LOST),
+    ],
+)
+def test_a_renamed_message_stays_required_behind_a_broken_link(onward, expected):
+    lists = {"publications": at(york="line/#", cloud="sites/own"), "subscriptions": at(hub="sites/york/#", cloud="sites/#")}
+    assert result(site("york"), onward, **lists) == expected
+
+
+def test_a_link_may_drop_a_renamed_message_if_another_copy_arrives():
+    links = site("york"), link("hub", "cloud", "status"), link("york", "cloud", {"filter": "#", "add": "sites/direct/"})
+    assert result(*links, publications=at(york="line/#"), subscriptions=at(cloud="sites/#")) == PROVED
+
+
+@pytest.mark.parametrize("hubs", [["hub"], ["hub", "spare"]])
+def test_a_command_for_one_site_is_not_required_at_the_others(hubs):
+    links = []
+    for hub, name in product(hubs, ["leeds", "york"]):
+        links += [link(hub, name, {"filter": f"{name}/cmd/#", "strip": f"{name}/"}), link(name, hub, "status")]
+    publications = [{"at": "hub", "filter": f"{name}/cmd/#"} for name in ("leeds", "york")]
+    assert result(*links, publications=publications, subscriptions=at(leeds="cmd/#", york="cmd/#")) == PROVED
+
+
+@pytest.mark.parametrize("ban", [{}, {"subscribers": ["hub"], "arrives_as": "sites/leeds/#"}])
+@pytest.mark.parametrize(("forwarded", "expected"), [("#", LEAKED), ("status", PROVED)])
+def test_arrives_as_exempts_no_publisher_from_never(ban, forwarded, expected):
+    topics = {
+        "line/#": {"publishers": ["york"], "subscribers": ["hub"], "arrives_as": "sites/york/#"},
+        "line/recipes/#": {"publishers": ["leeds"], "never": ["cloud"]} | ban,
+    }
+    onward = link("hub", "cloud", {"filter": "sites/leeds/#", "deny": True}, forwarded)
+    assert result(site("leeds"), site("york"), onward, topics=topics) == expected
+
+
+BANKS = link("bank", "exchange", "quotes/a/#"), link("forger", "exchange", "quotes/b/#"), link("exchange", "archive")
+QUOTES = {
+    "quotes/a/#": {"publishers": ["bank"], "subscribers": ["exchange", "archive"]},
+    "forged": {"topic": "quotes/a/#", "publishers": ["forger"], "never": ["exchange"]},
+}
+
+
+@pytest.mark.parametrize(
+    "lists", [{}, {"subscriptions": at(archive="quotes/a/#")}, {"subscriptions": at(archive="quotes/a/x")}]
+)
+def test_an_entry_that_only_forbids_adds_no_route(lists):
+    assert result(*BANKS, topics=QUOTES, **lists) == PROVED
+
+
+@pytest.mark.parametrize("as_entry", [False, True])
+def test_a_route_that_could_only_pass_a_forbidden_broker_is_reported_at_the_never(as_entry):
+    wider = {"topics": QUOTES, "subscriptions": at(archive="quotes/#")}
+    if as_entry:
+        wider = {"topics": QUOTES | {"quotes/#": {"subscribers": ["archive"]}}}
+    text = text_of(*BANKS, **wider)
+    (finding,) = [finding for finding in momlint.check_text(text).findings if finding.severity == "error"]
+    assert finding.code == "MOM803"
+    assert '"never"' in text.splitlines()[finding.span.start.line - 2]
+    assert "add it to `never`" in finding.help
+    followed = wider["topics"] | {"forged": QUOTES["forged"] | {"never": ["exchange", "archive"]}}
+    assert result(*BANKS, **wider | {"topics": followed}) == PROVED
+
+
+@pytest.mark.parametrize(("max_hops", "expected"), [(2, ("failed", ["MOM602 error"])), (3, PROVED)])
+@pytest.mark.parametrize("is_reversed", [False, True])
+def test_max_hops_counts_the_longer_of_two_copies_that_share_their_last_link(max_hops, expected, is_reversed):
+    links = [link("mill", "hub"), link("mill", "silo"), link("silo", "hub"), link("hub", "office", deduplicated=True)]
+    topics = {"levels": {"publishers": ["mill"], "subscribers": ["office"], "max_hops": max_hops}}
+    assert result(*(links[::-1] if is_reversed else links), topics=topics, routing={"protocol": "relay"}) == expected

@@ -125,7 +125,7 @@ def test_the_solver_notices_a_wrong_arrival(entry, monkeypatch):
 def test_a_publication_that_reaches_no_subscription(reduce_from, monkeypatch):
     monkeypatch.setattr(outcomes, "REDUCE_FROM", reduce_from)
     text = FACTORY + (
-        'subscriptions: [{at: cloud, filter: "f/+/t/#"}, {at: hub, filter: "local"}]\n'
+        'subscriptions: [{at: cloud, filter: "f/2/t/#"}, {at: hub, filter: "local"}]\n'
         'publications:\n  - {at: line1, filter: "t/#"}\n  - {at: line2, filter: "t/#"}\n  - {at: hub, filter: "+"}\n'
     )
     report = momlint.check_text(text, "t.yaml", ignore=["MOM501", "MOM805"])

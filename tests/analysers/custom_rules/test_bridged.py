@@ -8,13 +8,33 @@ import re
 import pytest
 import yaml
 
-from momlint.analysers.custom_rules.form import RuleSelector
+from momlint.analysers.custom_rules.form import CustomRule, RuleSelector
+from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.bridged.brute import published, random_overlay, random_topic
 from tests.analysers.custom_rules.making import policy
 from tests.support.budget import ALL
 
 A_BLOCK = 25
+CLINIC = """momlint: 1
+routing: {product: mosquitto}
+brokers: {clinic: {site: eu}, hub: {site: eu}, cloud: {site: eu}, spare: {site: us}}
+links:
+  - {from: clinic, to: hub, alternatives: {hub: [spare]}}
+  - {from: cloud, to: spare}
+topics:
+  "patients/#": {publishers: [clinic], subscribers: [hub], tags: [pii]}
+"""
+MILL = """momlint: 1
+routing: {protocol: relay}
+brokers: {mill: {site: leeds}, silo: {site: york}, office: {site: leeds}}
+links:
+  - {id: direct, from: mill, to: office, deduplicated: true, latency_ms: 1}
+  - {from: mill, to: silo, latency_ms: 5}
+  - {from: silo, to: office, deduplicated: true, latency_ms: 5}
+topics:
+  levels: {publishers: [mill], subscribers: [office]}
+"""
 
 
 def tagged(rng: random.Random) -> tuple[str, dict[str, tuple[list[str], list[str], bool]]]:
@@ -84,8 +104,45 @@ def test_disallowed_brokers_match_brute_force(engine: str, block: int) -> None:
     assert {"outside", "inside"} <= seen
 
 
-def test_unsupported_checks_are_undecided() -> None:
-    text, _ = tagged(random.Random(3))
-    for own in (policy("survives", links_fail=1), policy("hops-within", at_most=1)):
-        options = Options(select=("ACME",), policies=(own,))
-        assert merge([lint_bytes(text.encode(), "estate.yaml", options)], options).summary.undecided >= 1
+def checked(text: str, rule: CustomRule) -> Report:
+    options = Options(select=("ACME", "MOM9"), policies=(rule,))
+    return merge([lint_bytes(text.encode(), "estate.yaml", options)], options)
+
+
+def test_survives_is_undecided() -> None:
+    assert checked(CLINIC, policy("survives", links_fail=1)).summary.undecided == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("more", "severity", "message"),
+    [
+        ("colours: {amber: [hub]}", "error", "in scenario `amber`, topic `patients/#` reaches `spare`"),
+        ("failures: {tolerate: {brokers: 1}}", "error", "if broker `hub` fails, topic `patients/#` reaches `spare`"),
+        ("colours: {red: [clinic]}\nfailures: {takeover: {clinic: spare}}", "error", "publishers of `clinic` move"),
+        ('publications: [{at: cloud, filter: "#"}]', "error", "topic `patients/#` reaches `spare`"),
+        ("", "warning", "moves to its standby `spare`, topic `patients/#` reaches `spare`"),
+    ],
+)
+def test_stays_within_covers_every_failure_and_publisher(more: str, severity: str, message: str) -> None:
+    rule = policy("stays-within", topics=RuleSelector(tags=("pii",)), brokers=RuleSelector(sites=("eu",)))
+    (finding,) = checked(CLINIC + more, rule).findings
+    assert finding.severity == severity
+    assert message in finding.message
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("more", "between_sites", "hops"),
+    [("", False, None), ("colours: {cut: [direct]}", False, 2), ("colours: {cut: [direct]}", True, None)],
+)
+def test_hops_within_covers_every_failure(more: str, between_sites: bool, hops: int | None) -> None:
+    findings = checked(MILL + more, policy("hops-within", at_most=1, between_sites=between_sites)).findings
+    assert [finding.data["takes_hops"] for finding in findings] == ([hops] if hops else [])
+
+
+def test_hops_within_covers_all_pairs_without_topics() -> None:
+    chain = "momlint: 1\nrouting: {product: mosquitto}\nbrokers: [a, b, c]\nlinks: [[a, b], [b, c]]\n"
+    (finding,) = checked(chain, policy("hops-within", at_most=1)).findings
+    assert finding.message.startswith("a message takes 2 hops")
+    assert not checked(chain, policy("hops-within", at_most=2)).findings

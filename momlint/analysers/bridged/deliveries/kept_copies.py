@@ -3,49 +3,35 @@
 For example, a plant reaches the cloud directly in 100 ms, and through a relay in 2 ms. If both links to the cloud are
 ``deduplicated``, the cloud keeps the copy with two hops, which exceeds ``max_hops: 1``.
 
-If copies tie, the worst one counts for a requirement with a latency budget, and otherwise the one with the fewest hops.
+If copies arrive together, the receiver may keep any, so the worst one counts. Without latencies, they all do.
+
 A set of publishers is an integer with one bit per broker. A subscriber is its position in the requirement.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from math import inf
 
 from momlint.analysers.bridged.choices.timing import unpicked_arcs
-from momlint.analysers.bridged.model.delays import Time, arc_time
+from momlint.analysers.bridged.model.delays import Time
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.search.arrivals import members_of
-from momlint.analysers.bridged.search.earliest import Ties, TimedCopy, timed_runs
+from momlint.analysers.bridged.search.arrivals import Arrivals
+from momlint.analysers.bridged.search.cycles import components
 from momlint.analysers.bridged.search.following import Followed
+from momlint.analysers.bridged.search.long_paths import LongPaths
 from momlint.analysers.bridged.search.races import meets_deduplication
 from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.base.components import strong_components
 
 
 def may_keep_long_copy(relay: Relay, followed: Followed, max_hops: int, *, has_time_limit: bool) -> bool:
-    """Return whether the latencies may decide between copies, of which one has more than `max_hops`."""
-    steps = followed.found.steps
+    """Return whether a subscriber may get only one of several copies, of which one has more than `max_hops`."""
     has_two_names = has_time_limit and any(len(spots) > 1 for spots in followed.accepted.values())
     if not (has_two_names or meets_deduplication(relay, followed.found)):
         return False
-    arcs = (relay.arcs[step.arc] for outgoing in steps.values() for step in outgoing)
-    if not (has_time_limit or any(arc_time(relay, arc) for arc in arcs)):
-        return False
-    # Bound the hops to each spot. No kept copy passes a spot twice.
-    numbers = {spot: number for number, spot in enumerate(steps)}
-    senders: dict[int, list[int]] = {number: [] for number in numbers.values()}
-    for spot, outgoing in steps.items():
-        for step in outgoing:
-            senders.get(numbers.get((relay.arcs[step.arc].head, step.topic), -1), []).append(numbers[spot])
-    most_hops: dict[int, int] = {}
-    for component in strong_components(senders, senders):
-        hops_on_entry = 0
-        for number in component:
-            for sender in senders[number]:
-                if sender in most_hops:
-                    hops_on_entry = max(hops_on_entry, most_hops[sender] + 1)
-        most_hops.update(dict.fromkeys(component, hops_on_entry + len(component) - 1))
-    return any(most_hops[numbers[spot]] > max_hops for spots in followed.accepted.values() for spot in spots)
+    return bool(_far_targets(relay, followed, max_hops))
 
 
 def long_copies(
@@ -55,33 +41,67 @@ def long_copies(
 
     `routes` has the publishers of each subscriber. A route that is only too slow is left out. Raises `TooLarge`.
     """
-    publishers = 0
-    for origins in routes.values():
-        publishers |= origins
-    all_picks = unpicked_arcs(relay, followed.found)
-    ties: Ties = "fewest" if time_limit is None else "most"
-    for source in members_of(publishers):
-        waiting = [number for number, origins in routes.items() if origins >> source & 1]
-        if source not in followed.arrivals.senders:
-            continue
-        orders = followed.arrivals.orders_from(source)
+    arrivals = followed.arrivals
+    targets = {number: spots for number, spots in _far_targets(relay, followed, max_hops).items() if routes.get(number)}
+    all_picks = unpicked_arcs(relay, followed.found) if targets else []
+    for source in arrivals.senders if targets else ():
+        waiting = {number: spots for number, spots in targets.items() if routes[number] >> source & 1}
         for unpicked in all_picks:
-            runs = timed_runs(
-                relay, orders, drops=True, ties=ties, has_race=followed.arrivals.has_race, unpicked=unpicked
-            )
-            for number in [*waiting]:
-                paths = [_long_path(relay, run, followed.accepted[number], max_hops, time_limit) for run in runs]
-                is_late = all(paths) if time_limit is None else any(paths)
-                if is_late:
-                    waiting.remove(number)
-                    yield source, number, next(filter(None, paths))
+            if not waiting:
+                break
+            search = LongPaths(relay, arrivals.orders_from(source), unpicked, max_hops, time_limit)
+            for number, path in search.to({**waiting}, has_race=arrivals.has_race):
+                del waiting[number]
+                yield source, number, path
 
 
-def _long_path(
-    relay: Relay, run: Mapping[Spot, TimedCopy], spots: Sequence[Spot], max_hops: int, time_limit: Time | None
-) -> Path:
-    """Return the path of the earliest timely copy if all timely copies have too many hops, or else an empty path."""
-    copies = [run[spot] for spot in spots if spot in run]
-    timely = [copy for copy in copies if time_limit is None or copy.time <= time_limit]
-    hops = (sum(relay.is_hop(relay.arcs[step.arc]) for step in copy.path) for copy in timely)
-    return min(timely).path if timely and min(hops) > max_hops else ()
+def _far_targets(relay: Relay, followed: Followed, max_hops: int) -> dict[int, list[Spot]]:
+    """Return the spots of each subscriber for which neither bound rules out a copy with more than `max_hops`."""
+    bounds = _hops_by_spots(relay, followed), _hops_by_states(followed.arrivals)
+    targets = {}
+    for number, spots in followed.accepted.items():
+        if any(min(bound[spot] for bound in bounds) > max_hops for spot in spots):
+            targets[number] = spots
+    return targets
+
+
+def _hops_by_spots(relay: Relay, followed: Followed) -> dict[Spot, float]:
+    """Bound the hops to each spot. No kept copy passes a spot twice, unless a plain link brings it back."""
+    steps = followed.found.steps
+    numbers = {spot: number for number, spot in enumerate(steps)}
+    senders: dict[int, list[int]] = {number: [] for number in numbers.values()}
+    plain: set[tuple[int, int]] = set()
+    for spot, outgoing in steps.items():
+        for step in outgoing:
+            if (receiver := numbers.get((relay.arcs[step.arc].head, step.topic))) is not None:
+                senders[receiver].append(numbers[spot])
+                if not relay.arcs[step.arc].deduplicated:
+                    plain.add((numbers[spot], receiver))
+    most_hops: dict[int, float] = {}
+    for component in strong_components(senders, senders):
+        hops_on_entry, hops_within = 0.0, len(component) - 1.0
+        for number in component:
+            for sender in senders[number]:
+                if sender in most_hops:
+                    hops_on_entry = max(hops_on_entry, most_hops[sender] + 1)
+                elif (sender, number) in plain:
+                    hops_within = inf
+        most_hops.update(dict.fromkeys(component, hops_on_entry + hops_within))
+    return {spot: most_hops[number] for spot, number in numbers.items()}
+
+
+def _hops_by_states(arrivals: Arrivals) -> dict[Spot, float]:
+    """Bound the hops to each spot by the states on the way, which also reflect the loop prevention."""
+    search, most_hops = arrivals.search, defaultdict[Spot, float](int)
+    ordered, successors = components(search.graph, range(len(search.copies)))
+    states_before: dict[int, int] = defaultdict(int)
+    for component in reversed(ordered):
+        # A negative node only bundles moves.
+        states = [node for node in component if node >= 0]
+        passed = max(states_before[node] for node in component) + len(states)
+        for node in component:
+            for after in successors[node]:
+                states_before[after] = max(states_before[after], passed)
+        for spot in (search.copies[state].spot for state in states):
+            most_hops[spot] = max(most_hops[spot], passed - 1)
+    return most_hops

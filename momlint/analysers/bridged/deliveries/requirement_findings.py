@@ -16,6 +16,7 @@ from itertools import islice
 from momlint.analysers.bridged.deliveries import reach
 from momlint.analysers.bridged.deliveries.alike_causes import AlikeCauses
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client, stopped_client_drafts
+from momlint.analysers.bridged.deliveries.contradictions import without_contradictions
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Lost, Trip
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairSearch
 from momlint.analysers.bridged.deliveries.stopped_clients import refused_reader
@@ -45,9 +46,10 @@ def requirement_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
     """Yield the findings of a verdict. Raises `ReplayError` if a lost message arrives on replay."""
     if verdict.lost:
         outcomes = Outcomes(verdict.relay, engine="graph")
-        missing, at_subscriber = causes(verdict.lost, outcomes)
+        lost, contradictions = without_contradictions(verdict.relay, verdict.lost)
+        missing, at_subscriber = causes(lost, outcomes)
         yield from reach.report(outcomes, missing)
-        yield from within_limit(verdict.relay, at_subscriber, lambda draft: draft)
+        yield from within_limit(verdict.relay, [*at_subscriber, *contradictions], lambda draft: draft)
     yield from stopped_client_drafts(verdict.stopped.values())
     by_link: dict[tuple[str, Place], Trip] = {}
     by_reader: dict[tuple[str, str, bool], tuple[Trip, ClientEnd]] = {}
@@ -265,12 +267,13 @@ def _suspect_binding(inlet: Inlet, topic: str) -> Location | None:
     return best[0] if len(best) == 1 else None
 
 
-def _witness(relay: Relay, trip: Trip) -> Witness:
+def witness_of(relay: Relay, trip: Trip) -> Witness:
+    """Return the ends, the topic and the path of a copy."""
     walk = (relay.names[trip.source], *(relay.names[relay.arcs[step.arc].head] for step in trip.path))
     return Witness(source=walk[0], destination=walk[-1], walk=walk, topic=relay.language.text(trip.topic))
 
 
-def _steps(relay: Relay, trip: Trip) -> list[RelatedDraft]:
+def steps_of(relay: Relay, trip: Trip) -> list[RelatedDraft]:
     """Locate the filter that forwards each hop of a copy."""
     hops = ((relay.arcs[step.arc], step.entry) for step in trip.path)
     return [
@@ -283,7 +286,7 @@ def _forbidden(verdict: DeliveryVerdict, trip: Trip) -> Draft:
     relay, topic = trip.relay or verdict.relay, trip.requirement.topic
     source, broker = relay.names[trip.source], relay.names[trip.broker]
     text, name = relay.language.text(trip.topic), relay.language.text(trip.name)
-    steps = _steps(relay, trip)
+    steps = steps_of(relay, trip)
     return Draft(
         "MOM819",
         steps[-1].place,
@@ -296,7 +299,7 @@ def _forbidden(verdict: DeliveryVerdict, trip: Trip) -> Draft:
             filter=trip.requirement.label,
         ),
         help="narrow the filter of this link so that it does not forward the topic",
-        witness=_witness(relay, trip),
+        witness=witness_of(relay, trip),
         affected=Affected((trip.requirement.label,), verdict.leaked[trip.route].bit_count()),
         related=(
             RelatedDraft(topic.never_place(trip.broker), "forbidden here"),
@@ -323,20 +326,20 @@ def _readable(verdict: DeliveryVerdict, trip: Trip, reader: ClientEnd) -> Draft:
     if hop.readable is None:
         help_ = "keep the topic away from that broker, or declare the client's user and grants in the deployment"
         message = phrase("forbidden-reader-unknown", **route, renamed=renamed)
-        return Draft("MOM816", reader.place, message, help_, steps=_steps(relay, trip), data=data)
+        return Draft("MOM816", reader.place, message, help_, steps=steps_of(relay, trip), data=data)
     links = ", or stop the links from forwarding it" if trip.path else ""
     return Draft(
         "MOM819",
         reader.place.at_setting(_granting_line(relay, reader, trip.name)),
         phrase("forbidden-reader", **route, renamed=renamed, filter=trip.requirement.label),
         help=f"take the right to read `{name}` from the client's user{links}",
-        witness=_witness(relay, trip),
+        witness=witness_of(relay, trip),
         affected=Affected((trip.requirement.label,), verdict.leaked[trip.route].bit_count()),
         related=(
             RelatedDraft(reader.place, "forbidden here"),
             *picked_addresses(relay, (step.arc for step in trip.path)),
         ),
-        steps=_steps(relay, trip),
+        steps=steps_of(relay, trip),
         label=f"lets `{hop.client}` read the topic",
         data=data,
     )
@@ -388,10 +391,10 @@ def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Dr
         topic.latency_place,
         message,
         help=f"allow more time or shorten the path: {shares}",
-        witness=_witness(relay, trip),
+        witness=witness_of(relay, trip),
         affected=Affected((key,), slow_routes[topic.name]),
         related=picked_addresses(relay, (step.arc for step in trip.path)),
-        steps=_steps(relay, trip),
+        steps=steps_of(relay, trip),
         label="exceeded",
         label_place=topic.latency_budget_place(has_failure=relay.has_failure),
         data=data,
@@ -409,10 +412,10 @@ def _late(verdict: DeliveryVerdict, trip: Trip) -> Draft:
         topic.hops_place,
         phrase("too-many-links", topic=text, source=source, broker=broker, hops=counted(hops, "hop"), limit=limit),
         help=f"add a shorter path, or raise `max_hops` to {hops}",
-        witness=_witness(relay, trip),
+        witness=witness_of(relay, trip),
         affected=Affected((trip.requirement.label,), pairs),
         related=picked_addresses(relay, (step.arc for step in trip.path)),
-        steps=_steps(relay, trip),
+        steps=steps_of(relay, trip),
         label=f"at most {counted(limit, 'hop')}",
         data={"topic": trip.requirement.label, "broker": broker, "source": source, "hops": hops, "max_hops": limit},
     )

@@ -94,8 +94,7 @@ class Goals:
         #: The union of the model. `add_requirements` adds the end nodes of the clients to it.
         self._union = graphs.model.union
         #: The entries with a client that has standbys. Their graphs also publish at takeover targets that it avoids.
-        topics = graphs.model.relay.topology.topics
-        self._approximate = {topic.name for topic in topics if any(end.standbys for end in topic.clients)}
+        self._approximate: set[str] = set()
         self._unprotected = graphs.model.relay.topology.unprotected
         self._protection: dict[str, Protection] = {}
         #: The broker of each end node.
@@ -120,6 +119,8 @@ class Goals:
     def _placed(self, requirement: Requirement) -> PlacedEnds:
         """Place the ends of a requirement, and record their protection."""
         placed = placed_ends(requirement, self._model)
+        if any(end.standbys for end in requirement.topic.clients):
+            self._approximate.add(requirement.topic.name)
         if self._unprotected:
             protected = placed_ends(requirement.without(self._unprotected), self._model)
             self._protection[requirement.topic.name] = protection_of(placed, protected, self._model)

@@ -15,6 +15,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
+from momlint.analysers.bridged.lowering.dropped import Dropped, DroppedMessages
 from momlint.analysers.bridged.lowering.ends import Ends, Sink, Source
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, TopicSets
 from momlint.analysers.bridged.model.form import Relay
@@ -49,6 +50,7 @@ class Arriving:
     def __init__(self, relay: Relay, ends: Ends, sets: TopicSets) -> None:
         self._relay, self._ends, self._sets = relay, ends, sets
         self._classes = Classes(relay, sets=sets)
+        self._dropped = DroppedMessages(relay, ends, self._classes)
         self._indexes: dict[int, PrefixIndex] = {}
 
     def may_rename(self, published: Pattern) -> bool:
@@ -60,13 +62,14 @@ class Arriving:
         candidates = (patterns[number] for number in index.along(prefix_of(published)))
         return any(pattern is None or self._sets.overlap(published, pattern) for pattern in candidates)
 
-    def renamed_for(self, source: Source) -> Iterator[Reached]:
-        """Yield the sinks that the topics of a source may reach under another name."""
+    def renamed_for(self, source: Source, dropped: list[Dropped]) -> Iterator[Reached]:
+        """Yield the sinks that the topics of a source may reach under another name. Add the others to `dropped`."""
         relay, first = self._relay, source.need.broker
         probe = Requirement(Topic("", source.need.place, (), ()), source.brokers, (), (), publication=source.need)
         # For each sink, by its position: the publishers that reach each of its subscribers, by their position.
         reaching: dict[int, dict[int, int]] = defaultdict(lambda: defaultdict(int))
         for followed in self._follower.follow(probe):
+            dropped += self._dropped.of(followed)
             for (broker, name), origins in followed.arrivals.spots.items():
                 if name == Rewritten() and relay.prefixes[broker] == relay.prefixes[first]:
                     continue

@@ -4,6 +4,7 @@ An entry of ``topics`` with publishers is a requirement. The other requirements 
 
 - A subscription requires each publication that its filter covers, under any name that the filter matches.
 - Of any other publication, it requires the topics that can arrive, and it expects some more (see `arriving`).
+- It also requires a topic that a link renames into its filter, and that a later link drops (see `dropped`).
 - ``never`` binds the matching publishers of other entries and of ``publications`` (see `prohibitions`).
 
 A subscription is an item of ``subscriptions`` or a subscriber of an entry, whose budgets then apply.
@@ -17,7 +18,8 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 
 from momlint.analysers.bridged.lowering.allowed import Allowed
-from momlint.analysers.bridged.lowering.arriving import Arriving
+from momlint.analysers.bridged.lowering.arriving import Arriving, Reached
+from momlint.analysers.bridged.lowering.dropped import Dropped
 from momlint.analysers.bridged.lowering.ends import Ends, Sink, Source
 from momlint.analysers.bridged.lowering.prohibitions import Prohibitions
 from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge, TopicSets, whole
@@ -25,7 +27,7 @@ from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.model.scenarios import split_nodes
-from momlint.analysers.bridged.search.arrivals import bit_set
+from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.model.topology.resolved import UNLISTED, Topic
 from momlint.model.topology.sharing import Sharing
 
@@ -144,7 +146,7 @@ class _Lister:
         assert published is not None
         for sink in self._ends.sinks_along(first, prefix_of(published)):
             subscribed = self._ends.filter_at(sink, first)
-            if not (sink.takes(source) and sets.overlap(published, subscribed)):
+            if not (self._serves(source, sink) and sets.overlap(published, subscribed)):
                 continue
             own = set(sink.entry.publishers) if sink.entry else set()
             publishers = tuple(broker for broker in source.brokers if broker not in own)
@@ -161,15 +163,30 @@ class _Lister:
 
     def _add_renamed(self, source: Source) -> None:
         """Add the deliveries of the topics that match a subscription only after a link has renamed them."""
-        for sink, publishers, subscribers in self._arriving.renamed_for(source):
-            if not sink.takes(source):
-                continue
-            unmatched = Constrained((), (whole(self._ends.filter_at(sink, source.need.broker)),))
-            rest = _delivery(source, sink, publishers, subscribers).narrowed(self._relay, self._sets, unmatched)
-            if rest is None:
-                continue
-            for allowed in self._allowed.parts_of(rest):
-                self._add_deliveries(*self._arriving.divided(allowed, is_renamed=True), source, sink)
+        dropped: list[Dropped] = []
+        for reached in self._arriving.renamed_for(source, dropped):
+            for allowed in self._unmatched(source, reached, Constrained((), ())):
+                self._add_deliveries(*self._arriving.divided(allowed, is_renamed=True), source, reached.sink)
+        for sink, topics, publishers, brokers, is_required in dropped:
+            subscribers = tuple(subscriber for subscriber in sink.subscribers if brokers >> subscriber.broker & 1)
+            parts = [*self._unmatched(source, Reached(sink, tuple(members_of(publishers)), subscribers), topics)]
+            self._add_deliveries(parts if is_required else [], [] if is_required else parts, source, sink)
+
+    def _unmatched(self, source: Source, reached: Reached, topics: Constrained) -> Iterator[Requirement]:
+        """Yield the allowed deliveries of those `topics` that a subscription does not match at their publisher."""
+        if self._serves(source, reached.sink):
+            matched = whole(self._ends.filter_at(reached.sink, source.need.broker))
+            unmatched = topics._replace(outside=(*topics.outside, matched))
+            if rest := _delivery(source, *reached).narrowed(self._relay, self._sets, unmatched):
+                yield from self._allowed.parts_of(rest)
+
+    def _serves(self, source: Source, sink: Sink) -> bool:
+        """Return whether a sink may require the topics of a source, and resolution has not paired the two."""
+        if source.need.entry in self._relay.topology.unwanted_publishers:
+            assert source.need.pattern is not None
+            if self._sets.covers(source.need.pattern, self._ends.filter_at(sink, source.need.broker)):
+                return False
+        return sink.takes(source)
 
     def _add_deliveries(
         self, required: Iterable[Requirement], expected: Iterable[Requirement], source: Source, sink: Sink

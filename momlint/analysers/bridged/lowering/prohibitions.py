@@ -11,7 +11,7 @@ subscription within ``recipes/#``. Neither applies to ``leeds``. `allowed` remov
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 
@@ -72,25 +72,41 @@ class Prohibitions:
         """Divide a requirement, so that it leaves out the deliveries that the topology asks for."""
         first = source.need.broker
         sinks = []
-        for sink in self._ends.sinks_along(first, prefix_of(bound.published(self._relay, first))):
+        along = self._ends.sinks_along(first, prefix_of(bound.published(self._relay, first)))
+        # The filter of a renaming entry at its subscribers says nothing about the topics that it requires.
+        for sink in (*along, *self._renaming_sinks_of(bound.publishers)):
             if any(subscriber.broker in bound.never for subscriber in sink.subscribers):
                 sinks.append(sink)
-        is_narrow = [self._asks_within(sink, source, forbidden) for sink in sinks]
+        within = (sink for sink in sinks if self._asks_within(sink, source, forbidden))
+        narrow = [(sink, self._ends.filter_at(sink, first)) for sink in within]
         publishers_by_sinks: dict[tuple[int, ...], list[int]] = defaultdict(list)
         for publisher in bound.publishers:
-            asking = []
+            listing = []
             for number, sink in enumerate(sinks):
-                is_listed = sink.entry is not None and publisher in self._publishers[sink.entry.name]
-                if is_narrow[number] or (is_listed and not sink.is_replaced):
-                    asking.append(number)
-            publishers_by_sinks[tuple(asking)].append(publisher)
+                if sink.entry is not None and not sink.is_replaced and publisher in self._publishers[sink.entry.name]:
+                    listing.append(number)
+            publishers_by_sinks[tuple(listing)].append(publisher)
         for numbers, publishers in publishers_by_sinks.items():
+            asked = [*narrow, *((sinks[number], self._published_filter(sinks[number], first)) for number in numbers)]
             asked_at: dict[int, list[Pattern]] = defaultdict(list)
-            for number in numbers:
-                for subscriber in sinks[number].subscribers:
-                    if subscriber.broker in bound.never:
-                        asked_at[subscriber.broker].append(self._published_filter(sinks[number], first))
+            for sink, pattern in asked:
+                for subscriber in sink.subscribers:
+                    if subscriber.broker in bound.never and pattern not in asked_at[subscriber.broker]:
+                        asked_at[subscriber.broker].append(pattern)
             yield from self._without_asked(bound._replace(publishers=tuple(publishers)), asked_at)
+
+    def _renaming_sinks_of(self, publishers: Iterable[int]) -> Iterable[Sink]:
+        """Return the subscribers of the entries with ``arrives_as`` that list one of some publishers."""
+        return {id(sink): sink for broker in publishers for sink in self._renaming_sinks.get(broker, ())}.values()
+
+    @cached_property
+    def _renaming_sinks(self) -> dict[int, list[Sink]]:
+        sinks = defaultdict(list)
+        for sink in self._ends.sinks:
+            if sink.entry is not None and sink.entry.arrives_as is not None:
+                for broker in sink.entry.publishers:
+                    sinks[broker].append(sink)
+        return sinks
 
     def _asks_within(self, sink: Sink, source: Source, forbidden: Pattern) -> bool:
         """Return whether a sink requires the topics of a source, and subscribes to forbidden topics only."""

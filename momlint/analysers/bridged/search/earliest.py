@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Container, Iterator
 from heapq import heappop, heappush
 from itertools import count
-from typing import Literal, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import Time, arc_time, processing_time
@@ -23,9 +23,6 @@ from momlint.analysers.bridged.search.states import Junction, Move, Path, Spot
 
 #: The most ways to break the ties between the copies of one message.
 _MAX_TIE_BREAKS = 1_024
-#: Of the copies that arrive together, a broker first takes any, or the one with the fewest or the most hops.
-Ties: TypeAlias = Literal["any", "fewest", "most"]
-_WEIGHT_OF_HOP = {"any": 0, "fewest": 1, "most": -1}
 
 
 class TimedCopy(NamedTuple):
@@ -66,53 +63,70 @@ def timed_runs(
     orders: Orders,
     *,
     drops: bool,
-    ties: Ties = "any",
-    has_race: bool = True,
     unpicked: Container[int] = (),
     forking: Collection[int] = (),
 ) -> list[dict[Spot, TimedCopy]]:
     """Return the earliest copy of one message at each spot. Raises `TooLarge`.
 
-    With `drops`, brokers drop later copies. Each way to break the ties between copies then has its own result. If the
-    message has no race, that holds only for the ties that `ties` does not settle. No copy crosses the `unpicked` arcs.
-    A run in which one of the `forking` brokers forwards two copies is too large, because they may pick differently.
+    With `drops`, brokers drop later copies. Each way to break the ties between copies then has its own result. No copy
+    crosses the `unpicked` arcs. A run in which one of the `forking` brokers forwards two copies is too large, because
+    they may pick differently.
     """
     results = []
-    cases = [frozenset[int]()]
-    known = set(cases)
-    for losers in cases:
-        run = _Run(relay, orders, losers, ties, unpicked, drops=drops)
+    for run in _runs(relay, orders, unpicked, drops=drops):
         if any(run.forwarded[broker] > 1 for broker in forking):
             raise TooLarge
         if run.is_possible:
             results.append(run.earliest)
-        for node in sorted({*(run.tied if has_race else ()), *run.overtaken}):
+    return results
+
+
+def opening_times(
+    relay: Relay, orders: Orders, unpicked: Container[int], *, has_race: bool
+) -> Iterator[dict[int, Time]]:
+    """Yield when each station accepts its first copy, under the ties that can change that. Raises `TooLarge`."""
+    known: list[dict[int, Time]] = []
+    arcs = {move.passed.arc for junction in set(orders.graph.junctions) for move in junction.moves}
+    ties_matter = has_race and any(arc_time(relay, relay.arcs[arc]) for arc in arcs)
+    for run in _runs(relay, orders, unpicked, drops=True):
+        if run.is_possible and run.opened not in known:
+            known.append(run.opened)
+            yield run.opened
+        if not ties_matter:
+            return
+
+
+def _runs(relay: Relay, orders: Orders, unpicked: Container[int], *, drops: bool) -> Iterator[_Run]:
+    """Yield a run for each way to break the ties. Raises `TooLarge`."""
+    cases = [frozenset[int]()]
+    known = set(cases)
+    for losers in cases:
+        run = _Run(relay, orders, losers, unpicked, drops=drops)
+        yield run
+        for node in sorted(set(run.tied)):
             case = losers | {node}
             if case not in known:
                 known.add(case)
                 cases.append(case)
         if len(cases) > _MAX_TIE_BREAKS:
             raise TooLarge
-    return results
 
 
 class _Run:
     """One message's copies in order of time. The nodes in `losers` give way to another copy that arrives with them."""
 
     def __init__(
-        self, relay: Relay, orders: Orders, losers: frozenset[int], ties: Ties, unpicked: Container[int], *, drops: bool
+        self, relay: Relay, orders: Orders, losers: frozenset[int], unpicked: Container[int], *, drops: bool
     ) -> None:
         self.earliest: dict[Spot, TimedCopy] = {}
-        #: The accepted nodes that could have lost a tie to a copy with more hops, because a link takes no time.
-        self.overtaken: set[int] = set()
         #: The number of accepted copies that each broker may send on.
         self.forwarded: Counter[int] = Counter()
-        self._weight, self._unpicked = _WEIGHT_OF_HOP[ties], unpicked
+        self._unpicked = unpicked
         self._relay, self._orders, self._losers, self._drops = relay, orders, losers, drops
         #: The sender of each accepted node.
         self._senders: dict[int, int | None] = {}
         # For each station: when it accepts a copy, the nodes that could be first, and its accepted droppable node.
-        self._opened: dict[int, Time] = {}
+        self.opened: dict[int, Time] = {}
         self._contenders: dict[int, set[int]] = defaultdict(set)
         self._winners: dict[int, int] = {}
         self._refusals: list[tuple[int, Time]] = []
@@ -121,7 +135,7 @@ class _Run:
     @property
     def is_possible(self) -> bool:
         """Return whether each loser had a copy to give way to."""
-        return all(self._opened.get(station) == time for station, time in self._refusals)
+        return all(self.opened.get(station) == time for station, time in self._refusals)
 
     @property
     def tied(self) -> Iterator[int]:
@@ -134,16 +148,10 @@ class _Run:
     def _deliver(self) -> None:
         relay, orders, ranks = self._relay, self._orders, count(1)
         untaken: dict[Junction, list[Move]] = {}
-        # The weight of a copy is its number of hops, times the sign that `Ties` gives it.
-        waiting: list[tuple[Time, int, int, int, int | None, Path]] = []
-        waiting.append((processing_time(relay, orders.spots[0][0]), 0, 0, 0, None, ()))
-        weights: dict[int, int] = {}
+        waiting: list[tuple[Time, int, int, int | None, Path]] = []
+        waiting.append((processing_time(relay, orders.spots[0][0]), 0, 0, None, ()))
         while waiting:
-            time, weight, _, node, sender, path = heappop(waiting)
-            if self._weight < 0:
-                self._note_longer_copy(
-                    node, sender, time, is_longer=weight < weights.get(orders.stations[node], weight)
-                )
+            time, _, node, sender, path = heappop(waiting)
             broker, may_send = orders.spots[node][0], bool(orders.graph.junctions[node].moves)
             if node in self._senders:
                 self.forwarded[broker] += may_send and not orders.nodes[node].is_droppable
@@ -152,30 +160,22 @@ class _Run:
                 continue
             self.forwarded[broker] += may_send
             self._senders[node] = sender
-            weights.setdefault(orders.stations[node], weight)
             self.earliest.setdefault(orders.spots[node], TimedCopy(time, path))
             for move in orders.graph.new_moves(node, untaken):
                 if move.passed.arc not in self._unpicked:
                     arc = relay.arcs[move.passed.arc]
-                    order = time + arc_time(relay, arc), weight + self._weight * relay.is_hop(arc), next(ranks)
+                    order = time + arc_time(relay, arc), next(ranks)
                     heappush(waiting, (*order, move.target, node, (*path, move.passed)))
-
-    def _note_longer_copy(self, node: int, sender: int | None, time: Time, *, is_longer: bool) -> None:
-        """Fill `overtaken` if a copy arrives together with the accepted one, and has more hops."""
-        station = self._orders.stations[node]
-        is_tie = self._opened.get(station) == time and not self._has_visited(sender, station)
-        if is_longer and is_tie and station in self._winners:
-            self.overtaken.add(self._winners[station])
 
     def _accept(self, node: int, sender: int | None, time: Time) -> bool:
         """Record the arrival of a copy, and return whether its broker accepts it."""
         station, is_droppable = self._orders.stations[node], self._orders.nodes[node].is_droppable
-        if station in self._opened and (self._opened[station] < time or self._has_visited(sender, station)):
+        if station in self.opened and (self.opened[station] < time or self._has_visited(sender, station)):
             return not is_droppable
         if node in self._losers:
             self._refusals.append((station, time))
             return False
-        self._opened[station] = time
+        self.opened[station] = time
         self._contenders[station].add(node)
         return not is_droppable or self._winners.setdefault(station, node) == node
 

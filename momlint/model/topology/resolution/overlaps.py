@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.model.topology.covering import TopicIndex, common_filters
+from momlint.model.topology.covering import TopicIndex, common_filters, covers
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import UNLISTED, Topic, Topology
@@ -85,14 +85,17 @@ class _Overlaps:
         self._context = context
         self._syntax = topology.syntax
         self._moving = topology.takeover.keys()
+        self._unwanted = topology.unwanted_publishers
         self._sources: dict[str, dict[Place, _Source]] = {}
         for topic in topology.topics:
-            if topic.publishers and _keeps_its_name(topic):
+            if not topic.publishers or topic.incomplete or topic.clients:
+                continue
+            # An entry with `arrives_as` shares no routes, but `never` binds its publishers like any others.
+            written = context.origins.written(topic.place)
+            self.sharing[topic.name] = Sharing(written, topic.filter)
+            if _keeps_its_name(topic):
                 by_entry = self._sources.setdefault(topic.filter, {})
-                source = _Source(topic.name, set(topic.subscribers))
-                written = context.origins.written(topic.place)
-                self.sharing[topic.name] = Sharing(written, topic.filter)
-                source = by_entry.setdefault(written, source)
+                source = by_entry.setdefault(written, _Source(topic.name, set(topic.subscribers)))
                 source.subscribers.intersection_update(topic.subscribers)
                 source.publishers.update(dict.fromkeys(topic.publishers))
                 if topic.forbids:
@@ -105,6 +108,8 @@ class _Overlaps:
         overlaps = []
         for text in self._index.overlapping(topic.filter):
             for place, source in self._sources[text].items():
+                if source.name in self._unwanted and covers(text, topic.filter, self._syntax):
+                    continue
                 if place != written and (entry := _routes_from(source, topic, self._moving)):
                     overlaps.append((text, source, entry))
         if not topic.publishers and all(_is_local(entry) for _, _, entry in overlaps):

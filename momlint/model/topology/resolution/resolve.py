@@ -43,6 +43,7 @@ from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, r
 from momlint.model.topology.resolution.topics import TopicResolver
 from momlint.model.topology.resolution.unknown import UnknownNames
 from momlint.model.topology.resolved import Topology
+from momlint.model.topology.sharing import unwanted_publishers
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.syntaxes import has_wildcards
 from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
@@ -183,6 +184,7 @@ class Resolver:
         may_overlap = len(filters) < len(topology.topics) or any(has_wildcards(key, syntax) for key in filters)
         if protocol == "relay":
             reject_routed_fields(context)
+            topology.unwanted_publishers = unwanted_publishers(topology.topics)
             is_design = self._completing == len(context.documents) and not topology.partial_topics
             if is_design and may_overlap and len(topology.topics) > 1:
                 from momlint.model.topology.resolution.overlaps import add_overlaps

@@ -1,0 +1,81 @@
+"""Reports the required routes that could only pass a broker which ``never`` forbids.
+
+The publishers of an entry that only forbids also serve the wider subscriptions. If each chain of links to such a
+subscription passes a forbidden broker, no filter can meet both requirements. The finding then points to the ``never``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+
+from momlint.analysers.bridged.deliveries.delivery import Lost
+from momlint.analysers.bridged.matching.patterns import TopicSets, whole
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.search.arrivals import bit_set, members_of
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.sharing import only_forbids
+
+
+def without_contradictions(relay: Relay, lost: Sequence[Lost]) -> tuple[list[Lost], list[Draft]]:
+    """Return the losses that a link could repair, and MOM803 for each ``never`` that causes the others."""
+    bans = [] if relay.has_failure else [*filter(only_forbids, relay.topology.topics)]
+    if not bans:
+        return [*lost], []
+    sets, remaining, drafts = TopicSets(relay.language), [], dict[Place, Draft]()
+    publishers_of = [bit_set(ban.publishers) for ban in bans]
+    for loss in lost:
+        publishers = loss.publishers
+        for ban, banned in zip(bans, publishers_of, strict=True):
+            for source in members_of(publishers & banned):
+                if not sets.matches(whole(Requirement(ban, (), (), ()).published(relay, source)), loss.topic):
+                    break
+                barrier = _barrier(relay, ban, source, loss.subscriber.broker)
+                if barrier is not None:
+                    publishers ^= 1 << source
+                    drafts.setdefault(ban.never_place(barrier), _contradiction(relay, loss, ban, source, barrier))
+        if publishers:
+            remaining.append(loss._replace(publishers=publishers))
+    return remaining, [*drafts.values()]
+
+
+def _barrier(relay: Relay, ban: Topic, source: int, target: int) -> int | None:
+    """Return a forbidden broker between two others, if each chain of links between them passes one."""
+    path = _path(relay, source, target, avoided=())
+    forbidden = [broker for broker in path if broker in ban.never]
+    return forbidden[0] if forbidden and not _path(relay, source, target, avoided=ban.never) else None
+
+
+def _path(relay: Relay, source: int, target: int, avoided: Container[int]) -> list[int]:
+    """Return the brokers that follow `source` on a shortest chain of links to `target`, or none without a chain."""
+    senders, waiting = {source: source}, [source]
+    for broker in waiting:
+        if target in senders:
+            break
+        for head in (relay.arcs[number].head for number in relay.outs[broker]):
+            if head not in senders and head not in avoided:
+                senders[head] = broker
+                waiting.append(head)
+    path, broker = [], target
+    while broker in senders and broker != source:
+        path.append(broker)
+        broker = senders[broker]
+    return path[::-1]
+
+
+def _contradiction(relay: Relay, loss: Lost, ban: Topic, source: int, barrier: int) -> Draft:
+    sender, broker, text = relay.names[source], relay.names[loss.subscriber.broker], relay.language.text(loss.topic)
+    route, entry = {"topic": text, "broker": broker, "source": sender}, loss.requirement.entry
+    return Draft(
+        "MOM803",
+        ban.never_place(barrier),
+        phrase("route-through-forbidden", **route, barrier=relay.names[barrier]),
+        help=f"if `{broker}` must not get the topic either, add it to `never`; otherwise link it past this broker",
+        witness=Witness(source=sender, destination=broker, topic=text),
+        affected=Affected(() if entry is None else (entry,), 1),
+        related=(RelatedDraft(loss.subscriber.place, f"`{broker}` subscribes here"),),
+        label="contradicts a subscription",
+        data=route,
+    )

@@ -1,0 +1,123 @@
+"""Checks ``hops-within`` rules: each route of the selected topics gets the rule's limit as its ``max_hops``."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
+from momlint.analysers.bridged.deliveries.requirement_findings import steps_of, witness_of
+from momlint.analysers.bridged.lowering.ends import Ends
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.analysers.bridged.policies.publishing import (
+    EVERY_TOPIC,
+    UNNAMED,
+    Overlaps,
+    listed_sources,
+    selected_entries,
+    selects_everything,
+)
+from momlint.analysers.bridged.policies.searching import MAX_ROUNDS, RuleSearch, in_scenario
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.custom_rules.form import CustomRule
+from momlint.base.phrasing import counted, phrase
+from momlint.findings import Affected, Draft
+from momlint.model.topology.forbidden import NO_BROKERS
+from momlint.model.topology.resolved import Topic
+
+
+def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
+    """Yield one finding for each entry or subscription with too long a route. Raises `TooLarge` or `ReplayError`."""
+    entries = {topic.name: topic for topic in selected_entries(policy, outcomes.relay)}
+    routes = [_with_limit(route, policy.at_most) for route in _routes(policy, outcomes, entries)]
+    if policy.between_sites:
+        routes = [part for route in routes for part in _between_sites(outcomes.relay, route)]
+    for _ in range(MAX_ROUNDS):
+        search = RuleSearch(outcomes, routes)
+        state = next((state for state in search.verdicts() if state[1].late), None)
+        if state is None:
+            break
+        scenario, verdict = state
+        trips: dict[str, Trip] = {}
+        for trip in verdict.late:
+            trips.setdefault(trip.requirement.label, trip)
+        yield from in_scenario((_too_long(policy, verdict, trip, entries) for trip in trips.values()), scenario)
+        routes = [route for route in routes if route.label not in trips]
+    if outcomes.listed.is_partial:
+        raise TooLarge
+
+
+def _routes(policy: CustomRule, outcomes: Outcomes, entries: Mapping[str, Topic]) -> Iterator[Requirement]:
+    """Yield the deliveries of the selected entries, and those of their topics to any other subscriber."""
+    relay, has_all = outcomes.relay, selects_everything(policy)
+    overlaps = Overlaps(relay, [*entries.values()])
+    for requirement in (required for required in outcomes.listed.required if required.subscribers):
+        if has_all or requirement.entry in entries:
+            yield requirement
+        else:
+            yield from (part._replace(declared_as=entry.name) for entry, part in overlaps.of(requirement))
+    if relay.publishes_anything:
+        for subscription, subscribers in _subscriptions(relay):
+            if has_all or subscription.entry in entries:
+                label = subscription.entry or subscription.name
+                for source in listed_sources(relay):
+                    yield source._replace(subscribers=subscribers, subscription=subscription, declared_as=label)
+
+
+def _subscriptions(relay: Relay) -> Iterator[tuple[Need, tuple[Subscriber, ...]]]:
+    """Yield each subscribed filter with its subscribers. Without any, each broker subscribes to every topic."""
+    place = relay.topology.place
+    if relay.wanted:
+        yield from ((sink.need, sink.subscribers) for sink in Ends(relay).sinks)
+    else:
+        brokers = (number for number, owner in enumerate(relay.owners) if number == owner)
+        yield Need(0, EVERY_TOPIC, UNNAMED, place), tuple(Subscriber(broker, place) for broker in brokers)
+
+
+def _with_limit(route: Requirement, limit: int) -> Requirement:
+    """Return a delivery that has a hop limit, and asks for nothing else."""
+    topic = replace(route.topic, max_hops=limit, max_latency_ms=None, normal_latency_ms=None, never=NO_BROKERS)
+    return route._replace(topic=topic, never=(), readers=())
+
+
+def _between_sites(relay: Relay, route: Requirement) -> Iterator[Requirement]:
+    """Yield the routes whose ends are at different sites. A broker without a site counts as a site of its own."""
+    brokers = relay.topology.brokers
+    by_site: dict[str | None, list[int]] = defaultdict(list)
+    for publisher in route.publishers:
+        by_site[brokers[publisher].site].append(publisher)
+    for site, publishers in by_site.items():
+        remote = tuple(
+            end for end in route.subscribers if site is None or brokers[relay.owners[end.broker]].site != site
+        )
+        writers = tuple(writer for writer in route.writers if brokers[writer.broker].site == site)
+        if remote:
+            yield route._replace(publishers=tuple(publishers), subscribers=remote, writers=writers)
+
+
+def _too_long(policy: CustomRule, verdict: DeliveryVerdict, trip: Trip, entries: Mapping[str, Topic]) -> Draft:
+    relay, requirement = trip.relay or verdict.relay, trip.requirement
+    name, hops = requirement.label, sum(relay.is_hop(relay.arcs[step.arc]) for step in trip.path)
+    pairs = sum(sources.bit_count() for (key, _), sources in verdict.too_far.items() if key == requirement.topic.name)
+    return Draft(
+        policy.code,
+        entries[name].place.key if name in entries else requirement.subscribers[0].place,
+        phrase(
+            "hop-rule-exceeded",
+            subject=phrase("topic-takes", name=name) if name != UNNAMED else phrase("message-takes"),
+            hops=hops,
+            source=relay.names[trip.source],
+            dest=relay.names[trip.broker],
+            rule=policy.rule.id,
+            at_most=policy.at_most,
+        ),
+        label=f"at most {counted(policy.at_most, 'hop')}",
+        help=policy.rule.remedy or "add a shorter path",
+        data={**({"topic": name} if name != UNNAMED else {}), "takes_hops": hops},
+        witness=witness_of(relay, trip),
+        affected=Affected((name,) if name in entries else (), pairs),
+        steps=steps_of(relay, trip),
+    )

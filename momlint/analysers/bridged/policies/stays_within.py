@@ -1,0 +1,200 @@
+"""Checks ``stays-within`` rules: the selected messages must reach only the allowed brokers.
+
+A rule selects topics and brokers, such as the topics with the tag ``personal`` and the brokers at the site ``eu``. Any
+other broker is *outside*. It violates the rule if it has a client of a selected entry, or if any publisher's message on
+such a topic arrives there. It does not matter whether it forwards the message or has a subscriber for it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator
+from dataclasses import replace
+
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
+from momlint.analysers.bridged.deliveries.requirement_findings import witness_of
+from momlint.analysers.bridged.fault_tolerance.standby_leaks import standby_leaks
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.model.scenarios import Scenario
+from momlint.analysers.bridged.policies.publishing import (
+    UNNAMED,
+    Overlaps,
+    entry_sources,
+    listed_sources,
+    selected_entries,
+    selects_everything,
+)
+from momlint.analysers.bridged.policies.searching import MAX_ROUNDS, RuleSearch, in_scenario
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.custom_rules.form import CustomRule
+from momlint.analysers.ledger import Ledger
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity, Witness
+from momlint.model.topology.forbidden import ForbiddenBrokers
+
+
+def stays_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
+    """Yield one finding for each broker outside that violates a rule. Raises `TooLarge` or `ReplayError`."""
+    return _Confinement(policy, outcomes).drafts()
+
+
+class _Confinement:
+    def __init__(self, policy: CustomRule, outcomes: Outcomes) -> None:
+        self._policy, self._outcomes, self._relay = policy, outcomes, outcomes.relay
+        self._entries = {topic.name: topic for topic in selected_entries(policy, outcomes.relay)}
+        #: The brokers outside that have no finding yet. An internal step counts as the broker that it belongs to.
+        self._outside = set()
+        for number, broker in enumerate(outcomes.relay.topology.brokers):
+            if broker.part_of is None and not policy.brokers.fits(broker.id, broker.tags, broker.site):
+                self._outside.add(number)
+
+    def drafts(self) -> Iterator[Draft]:
+        sources = [*self._sources()]
+        search = self._search(sources)
+        if clients := [*self._clients(search)]:
+            yield from clients
+            search = self._search(sources)
+        for _ in range(MAX_ROUNDS):
+            escapes = (self._escapes(search, *state) for state in search.verdicts())
+            if (drafts := next(filter(None, escapes), None)) is None:
+                yield from self._standby_escapes(search)
+                return
+            yield from drafts
+            search = self._search(sources)
+
+    def _sources(self) -> Iterator[Requirement]:
+        """Yield the selected messages, labelled with their entries. No exception of ``never`` applies to them."""
+        relay, overlaps = self._relay, Overlaps(self._relay, [*self._entries.values()])
+        for source in (*entry_sources(relay, relay.topology.topics), *listed_sources(relay)):
+            is_listed = source.label in self._entries
+            if is_listed or selects_everything(self._policy):
+                if inside := tuple(broker for broker in source.publishers if broker not in self._outside):
+                    yield source._replace(publishers=inside)
+                source = source.without(set(inside))  # noqa: PLW2901 - only the other publishers remain
+            # A listed publisher outside has a finding of its own. Undeclared ones need not use the entries' topics.
+            is_declared = source.publication is None or not relay.publishes_anything
+            if source.publishers and is_declared and not is_listed:
+                yield from (part._replace(declared_as=entry.name) for entry, part in overlaps.of(source))
+
+    def _search(self, sources: list[Requirement]) -> RuleSearch:
+        never = ForbiddenBrokers(dict.fromkeys(sorted(self._outside), 0))
+        forbidding = (source._replace(topic=replace(source.topic, never=never), never=never) for source in sources)
+        return RuleSearch(self._outcomes, forbidding if never else ())
+
+    def _clients(self, search: RuleSearch) -> Iterator[Draft]:
+        """Yield a finding for each broker outside that has a client of a selected entry."""
+        policy, clients = self._policy, defaultdict[int, list[tuple[str, Place, str]]](list)
+        for name, topic in self._entries.items():
+            for broker in self._outside.intersection(topic.publishers):
+                clients[broker].append((name, topic.publisher_place(broker), "is published"))
+            for broker in self._outside.intersection(topic.subscribers):
+                clients[broker].append((name, topic.subscriber_place(broker), "is subscribed to"))
+        arriving = self._affected(search, search.normal, clients) if clients else {}
+        for broker, uses in sorted(clients.items()):
+            self._outside.remove(broker)
+            (topic_name, place, does), name = uses[0], self._relay.names[broker]
+            copies = arriving.get(broker, Affected((), 0))
+            topics = {*copies.topics, *(use[0] for use in uses)}
+            yield Draft(
+                policy.code,
+                place,
+                phrase("client-outside", topic=topic_name, does=does, name=name, allowed=self._allowed),
+                label="outside",
+                help=policy.rule.remedy or "move the client, or allow this broker in the rule",
+                data={"topic": topic_name, "broker": name},
+                affected=Affected(tuple(key for key in self._entries if key in topics), copies.pairs),
+                related=[self._declared(broker)],
+            )
+
+    def _escapes(self, search: RuleSearch, scenario: Scenario, verdict: DeliveryVerdict) -> list[Draft]:
+        """Return a finding for each broker outside that gets a message, or takes over a publisher, in one state."""
+        trips: dict[int, Trip] = {}
+        for trip in verdict.forbidden:
+            trips.setdefault(trip.broker, trip)
+        drafts, affected = {}, self._affected(search, verdict, trips)
+        for broker, trip in sorted(trips.items()):
+            relay, last = trip.relay or verdict.relay, trip.path[-1]
+            witness, place = witness_of(relay, trip), relay.arcs[last.arc].place
+            drafts[broker] = self._escape(trip.requirement.label, broker, witness, place, affected[broker])
+        for failed, target in scenario.moved.publishers.items():
+            if target is not None and target in self._outside and target not in drafts:
+                moving = (source for source in search.requirements if failed in source.publishers)
+                if (source := next(moving, None)) is not None:
+                    drafts[target] = self._takeover(source.label, failed, target)
+        self._outside.difference_update(drafts)
+        return [*in_scenario(drafts.values(), scenario)]
+
+    def _standby_escapes(self, search: RuleSearch) -> Iterator[Draft]:
+        """Yield a warning for each broker outside that gets a message once one connection has moved to a standby."""
+        for leak in standby_leaks(search.outcomes, search.requirements, Ledger()):
+            broker, label = self._relay.numbers[str(leak.data["broker"])], str(leak.data["filter"])
+            if broker in self._outside and leak.witness is not None:
+                self._outside.remove(broker)
+                draft = self._escape(label, broker, leak.witness, leak.place, _of_entries([label], 1))
+                link, standby = leak.data["connection"], leak.data["standby"]
+                message = phrase("after-failover", link=link, standby=standby, message=draft.message)
+                draft = replace(draft, message=message, data={**draft.data, "connection": link, "standby": standby})
+                # No checked failure causes the move, so an error becomes a warning that withholds the proof.
+                if self._policy.rule.severity is Severity.ERROR:
+                    draft = replace(draft, message=phrase("standby-breaks-rule", fault=message), warned=True)
+                yield draft
+
+    @staticmethod
+    def _affected(search: RuleSearch, verdict: DeliveryVerdict, brokers: Container[int]) -> dict[int, Affected]:
+        """Return the entries and the number of publishers whose messages reach each of some brokers."""
+        labels: dict[int, dict[str, None]] = defaultdict(dict)
+        origins: dict[int, int] = defaultdict(int)
+        for (key, broker), publishers in verdict.leaked.items():
+            if isinstance(broker, int) and broker in brokers:
+                labels[broker][search.by_key[key].label] = None
+                origins[broker] |= publishers
+        return {broker: _of_entries(labels[broker], origins[broker].bit_count()) for broker in labels}
+
+    def _escape(self, label: str, broker: int, witness: Witness, link: Place, affected: Affected) -> Draft:
+        """Return the finding for a copy that `link` brings outside."""
+        name = self._relay.names[broker]
+        if label == UNNAMED:
+            place, subject = self._relay.topology.place, phrase("example-reaches", example=witness.topic)
+        else:
+            place, subject = self._entries[label].place.key, phrase("topic-reaches", topic=label)
+        return Draft(
+            self._policy.code,
+            place,
+            phrase("reaches-outside", what=subject, name=name, allowed=self._allowed),
+            label="reaches a broker that the rule does not allow",
+            help=self._policy.rule.remedy or "narrow a filter on the path, or allow this broker in the rule",
+            data=_data(label, name),
+            witness=witness,
+            affected=affected,
+            related=[self._declared(broker), RelatedDraft(link, f"`{witness.walk[-2]}` forwards it to `{name}` here")],
+        )
+
+    def _takeover(self, label: str, failed: int, target: int) -> Draft:
+        topology, source, name = self._relay.topology, self._relay.names[failed], self._relay.names[target]
+        return Draft(
+            self._policy.code,
+            topology.takeover_places.get(failed, topology.place),
+            phrase("reaches-outside", what=phrase("publishers-move", source=source), name=name, allowed=self._allowed),
+            label=f"the publishers move to `{name}`",
+            help=self._policy.rule.remedy or "move the clients to another broker, or allow this one in the rule",
+            data=_data(label, name),
+            witness=Witness(source=source, destination=name),
+            affected=_of_entries([label], 1),
+            related=[self._declared(target)],
+        )
+
+    @property
+    def _allowed(self) -> str:
+        return self._policy.brokers.words("brokers")
+
+    def _declared(self, broker: int) -> RelatedDraft:
+        declared = self._relay.topology.brokers[broker]
+        return RelatedDraft(declared.place.key, self._policy.declared(declared))
+
+
+def _of_entries(labels: Iterable[str], publishers: int) -> Affected:
+    return Affected(tuple(label for label in labels if label != UNNAMED), publishers)
+
+
+def _data(label: str, broker: str) -> dict[str, str]:
+    return {"broker": broker} if label == UNNAMED else {"topic": label, "broker": broker}
