@@ -6,6 +6,14 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 
+class ReadingSettings(NamedTuple):
+    """The settings that decide what a run reads. They are as in `momlint.readers.inputs.model.Workspace`."""
+
+    variables: dict[str, str]
+    images: tuple[tuple[str, str], ...]
+    exclude: tuple[tuple[str, str], ...]
+
+
 class ComparisonArguments(NamedTuple):
     """The paths of a run, with defaults applied, and the options of ``check`` that have these names."""
 
@@ -19,3 +27,7 @@ class ComparisonArguments(NamedTuple):
     var_file: Sequence[str]
     #: Returns the merged values of some variable files. It raises `UsageError` if one is invalid.
     read_variables: Callable[[Sequence[str]], dict[str, str]]
+    config: str | None
+    #: Returns the settings for some paths. Its second argument locates the files that the options name. It raises
+    #: `UsageError` if the settings are invalid.
+    read_settings: Callable[[Sequence[str], Callable[[str], str]], ReadingSettings]

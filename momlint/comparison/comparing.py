@@ -7,14 +7,16 @@ an edited file.
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import selector_of
+from momlint.base.access import CONFIGURATIONS
 from momlint.base.errors import UsageError
 from momlint.base.old_files import is_old, old_name, plain_name
 from momlint.base.phrasing import Phrase
@@ -23,9 +25,12 @@ from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
 from momlint.comparison.arguments import ComparisonArguments
 from momlint.comparison.connections.check import ConnectionCheck
+from momlint.comparison.proofs.check import CheckedUnit, LostProofs
+from momlint.comparison.proofs.former import FormerProofs, topology_file_of
 from momlint.comparison.renames.check import RenameCheck
 from momlint.comparison.revisions.affected import is_grouped, is_within, may_supply_values
 from momlint.comparison.revisions.base_copy import BaseCopy, text_of
+from momlint.comparison.revisions.changed_texts import ChangedTexts
 from momlint.comparison.revisions.edited_files import EditedFiles, edited_files, relative_name
 from momlint.comparison.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
 from momlint.comparison.revisions.moves import files_at, former_paths, moved_files
@@ -37,6 +42,7 @@ from momlint.findings.verdict import BASE_RUNS
 from momlint.lint import FileResult, Options, merge
 from momlint.lint.failures import guarded
 from momlint.lint.results import add_problem
+from momlint.lint.units import lint_unit
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.discovery.ignored import IGNORED
 from momlint.readers.inputs.model import Unit, Workspace
@@ -78,6 +84,8 @@ class BaseComparison:
         self._renames: RenameCheck | None = None
         #: Reads a file of the base that the copy may lack.
         self._read_blob: Callable[[TreeEntry], bytes]
+        #: Returns the copy of the base, and makes it if no relevant file is edited.
+        self._copied: Callable[[], BaseCopy]
 
     def may_matter(self, named_inputs: Mapping[str, str], options: Options) -> bool:
         """Return whether the files of ``--changed`` may have an effect, even if no deployment reads them now."""
@@ -108,12 +116,12 @@ class BaseComparison:
                 self._renames = self._rename_check(used, options)
                 uncompared = [*changed_submodules(self._repository, edited, self.arguments.paths, used, workspace)]
                 relevant = self._relevant(edited, used.union(kinds))
+                former: list[str] = []
+                self._copied = cache(partial(self._copy_base, stack, used, former, workspace))
                 if relevant:
-                    former, parts = self._moved_paths(edited, workspace)
+                    former[:], parts = self._moved_paths(edited, workspace)
                     uncompared += parts
-                    copying = copy_of_entries(self._repository, self._ref, edited.entries, options.max_bytes)
-                    self._copy = BaseCopy(stack.enter_context(copying), self.arguments, workspace)
-                    self._prepare(self._copy, edited, used, kinds, former)
+                    self._copy = self._copied()
             if self._copy is not None:
                 compare = partial(self._compare, self._copy, relevant, kinds, units, options)
                 self._result = guarded(
@@ -143,6 +151,7 @@ class BaseComparison:
     def merge(self, results: Iterable[FileResult], options: Options) -> Report:
         """Build the report from the results of the units and the effects of the change."""
         own, results = self._result, [*results]
+        results += self._check_shrunken(results, options)
         versions = FileVersions(partial(self._text_of, options.workspace()))
         with paused():
             renamed = guarded(partial(self._find_renames, results, options), self.arguments.paths[0], options)
@@ -158,8 +167,7 @@ class BaseComparison:
             own.findings += lost.findings
             own.suppressions |= lost.suppressions
             results.append(replace(lost, findings=[], suppressions={}))
-        own.findings = [_selected(finding, versions, options) for finding in own.findings]
-        own.findings = [finding for finding in own.findings if not versions.has_new_comment(finding)]
+        own.findings = _unaccepted(own.findings, versions, options)
         own.findings = connections.without_repeats(own.findings, results)
         counted = {file for result in results if result.summary.files for file in result.sources}
         own.inputs = tuple({finding.file for finding in own.findings} - counted)
@@ -179,7 +187,36 @@ class BaseComparison:
             # Only a finding of its own deployment can stop the proof of a requirement.
             required = {entry.id for entry in result.proof.requirements}
             result.findings += (finding for finding in own.findings if required.intersection(finding.concerns or ()))
+        texts = ChangedTexts(self._edited_files(options.max_bytes), versions.text_of)
+        with paused():
+            lost = guarded(partial(self._find_lost_proofs, results, texts, options), self.arguments.paths[0], options)
+        own.findings += _unaccepted(lost.findings, versions, options)
+        results.append(replace(lost, findings=[]))
         return merge([*results, own], options)
+
+    def _check_shrunken(self, results: Sequence[FileResult], options: Options) -> list[FileResult]:
+        """Check the described deployments that ``--changed`` has skipped, because only the base reads a named file."""
+        if not self.arguments.changed or self._effects is None:
+            return []
+        named = self._relevant(self._edited_files(options.max_bytes), self._edited)
+        olds = (unit for unit in self._effects.old_units if not isinstance(unit, str))
+        files = {topology_file_of(unit) for unit in olds if not named.isdisjoint(unit.files)} - {None}
+        checked = [entry.unit for entry in _with_units(results, self._units)]
+        skipped = (unit for unit in self._units if topology_file_of(unit) in files and unit not in checked)
+        return [lint_unit(unit, options) for unit in skipped]
+
+    def _find_lost_proofs(self, results: Sequence[FileResult], texts: ChangedTexts, options: Options) -> FileResult:
+        has_other_settings = self._edits_settings(texts.edited, options)
+        formers = cache(lambda: FormerProofs(self._copied(), options, has_other_settings=has_other_settings))
+        proofs = LostProofs(formers, texts, options, has_other_settings=has_other_settings)
+        return proofs.check(_with_units(results, self._units))
+
+    def _edits_settings(self, edited: EditedFiles, options: Options) -> bool:
+        """Return whether the change edits the settings file of the run, or a file of its variables."""
+        named = [*self.arguments.var_file, *filter(None, [self.arguments.config])]
+        named += (os.path.join(options.base, name) for name in CONFIGURATIONS)
+        deletes_one = any(os.path.basename(file) in CONFIGURATIONS for file in edited.deleted)
+        return deletes_one or not edited.paths.isdisjoint(map(relative_name, named))
 
     def _rename_check(self, used: set[str], options: Options) -> RenameCheck:
         read = partial(self._text_of, options.workspace())
@@ -266,10 +303,11 @@ class BaseComparison:
                     followed.append(former)
         return followed, problems
 
-    def _prepare(
-        self, copy: BaseCopy, edited: EditedFiles, used: set[str], kinds: Mapping[str, str], former: Sequence[str]
-    ) -> None:
-        """Add the files without a history to the copy, and find its inputs, also at the `former` paths."""
+    def _copy_base(self, stack: ExitStack, used: set[str], former: Sequence[str], workspace: Workspace) -> BaseCopy:
+        """Copy the base, add the files without a history, and find its inputs, also at the `former` paths."""
+        edited, kinds = self._edited_files(workspace.max_bytes), self._kinds
+        copying = copy_of_entries(self._repository, self._ref, edited.entries, workspace.max_bytes)
+        copy = BaseCopy(stack.enter_context(copying), self.arguments, workspace)
         shared = copy.share(used.union(self._ignored_files(copy.workspace)) - edited.added)
         for submodule in copy.submodules:
             if any(is_within(file, [str(submodule)]) for file in shared):
@@ -278,6 +316,7 @@ class BaseComparison:
         searched = [os.curdir, *paths] if self.arguments.changed else [*paths, *former]
         unsearched = {file for file in shared if kinds.get(file, IGNORED) == IGNORED}
         self._former_paths = copy.search([*dict.fromkeys(searched)], unsearched, self.arguments)
+        return copy
 
     def _ignored_files(self, workspace: Workspace) -> Iterator[str]:
         """Yield the ignored files that may supply values, and the downloaded charts that Helm needs."""
@@ -308,6 +347,24 @@ class BaseComparison:
             if Path(candidate).is_relative_to(top):
                 return relative_name(candidate)
         raise UsageError(f"--base: {path} is outside the repository {top}")
+
+
+def _with_units(results: Sequence[FileResult], units: Sequence[Unit]) -> list[CheckedUnit]:
+    """Pair each unit with its result, unless it was not checked, or its check has failed."""
+    by_input: dict[object, list[FileResult]] = defaultdict(list)
+    for result in results:
+        by_input[result.file or (result.name, result.inputs, result.is_supplement)].append(result)
+    checked = []
+    for unit in units:
+        if matching := by_input.get(unit if isinstance(unit, str) else (unit.name, unit.files, unit.is_supplement)):
+            checked.append(CheckedUnit(unit, matching.pop(0)))
+    return checked
+
+
+def _unaccepted(findings: Iterable[Finding], versions: FileVersions, options: Options) -> list[Finding]:
+    """Move the findings of a change to the work tree, and drop those that the change suppresses with a comment."""
+    moved = (_selected(finding, versions, options) for finding in findings)
+    return [finding for finding in moved if not versions.has_new_comment(finding)]
 
 
 def _count_unchecked(findings: Iterable[Finding]) -> int:

@@ -19,7 +19,7 @@ from momlint.findings.locations import Related as Related
 from momlint.findings.locations import Span as Span
 from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
-from momlint.findings.root_causes import RootCause
+from momlint.findings.root_causes import LostProof, RootCause
 from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import Coverage, Credit, ExemptRoute, Property, ReachingClient, RequiredClient, Verdict
 
@@ -306,7 +306,11 @@ class Finding:
     root_cause: RootCause | None = field(default=None, hash=False, compare=False, repr=False)
     #: The file and span of `Draft.label_place`. Read `labelled_span` instead, because the finding may have moved.
     label_location: tuple[str, Span] | None = field(default=None, hash=False, compare=False, repr=False)
-    #: The findings with the same cause, which the report omits. Workers do not send this field, so it must be the last.
+    #: With ``--base``: why it is an error. Workers send neither this field nor the next, so they must be the last.
+    lost_proof: LostProof | None = field(
+        default=None, hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
+    )
+    #: The findings with the same cause, which the report omits.
     repeats: tuple[Finding, ...] = field(
         default=(), hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
     )

@@ -1,4 +1,4 @@
-"""Defines the root cause that several findings of a topology file share. `momlint.lint.causes` finds it."""
+"""Defines the root cause that several findings share, and the proof that a change loses with a finding."""
 
 from __future__ import annotations
 
@@ -34,3 +34,13 @@ class RootCause(NamedTuple):
     suspects: tuple[Related, ...] = ()
     stranded: tuple[str, ...] = ()
     message: str = ""
+
+
+class LostProof(NamedTuple):
+    """Marks a finding that is an error because its change loses the proof of the `subject`.
+
+    `former_severity` is the one that it has without a base. Both are empty if only the loss gives the finding.
+    """
+
+    subject: str = ""
+    former_severity: str = ""

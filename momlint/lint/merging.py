@@ -31,7 +31,7 @@ from momlint.lint.environments import (
 from momlint.lint.options import Options
 from momlint.lint.repeats import with_repeats_merged
 from momlint.lint.results import FileResult, FormerNames, Suppression, add_counts, add_problem, add_proof
-from momlint.lint.selection import FindingFilter, apply_suppressions, with_severity, without_hidden_causes
+from momlint.lint.selection import FindingFilter, apply_suppressions, is_kept, with_severity, without_hidden_causes
 from momlint.lint.supplements import with_supplements_reduced
 from momlint.lint.verdict import as_reported, combine, decide
 
@@ -117,6 +117,19 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.summary.warnings += counts[Severity.WARNING]
     report.summary.notes += counts[Severity.NOTE]
     return report
+
+
+def reported_alone(result: FileResult, options: Options) -> list[Finding]:
+    """Return the findings of one input that the user has not hidden, with their configured severities."""
+    selection = FindingFilter(options, result.suppressions)
+    shown = [finding for finding in result.findings if not selection.hides(finding) and is_kept(finding, selection)]
+    return without_hidden_causes([with_severity(finding, options.severities) for finding in shown], options.select)
+
+
+def verdict_alone(result: FileResult, options: Options) -> Verdict:
+    """Return the states of one input, each with all its evidence. The status ignores the severity of the findings."""
+    accepted = _accepted([result], reported_alone(result, options))
+    return _verdict_of(result, accepted, has_links=bool(result.summary.links))
 
 
 def _accepted(results: Iterable[FileResult], reported: Iterable[Finding]) -> set[Finding]:

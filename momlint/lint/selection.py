@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
 
 #: The rules about a change. Only a suppression that the base lacks applies to them.
-CHANGE_RULES = frozenset(f"MOM{number}" for number in (*range(841, 849), 850, 854, 857))
+CHANGE_RULES = frozenset(f"MOM{number}" for number in (*range(841, 849), 850, 854, 857, 858))
 
 
 class FindingFilter:
@@ -243,9 +243,13 @@ def _could_match(code: str, options: Options) -> bool:
 
 def with_severity(finding: Finding, severities: Sequence[tuple[str, str]]) -> Finding:
     """Apply the configured severity to a finding. MOM901 and MOM902 keep theirs."""
-    if finding.code in NEVER:
-        return finding
-    for selector in selectors_of(finding):
+    severity = None if finding.code in NEVER else configured_severity(selectors_of(finding), severities)
+    return finding if severity is None else replace(finding, severity=severity)
+
+
+def configured_severity(selectors: Sequence[str], severities: Sequence[tuple[str, str]]) -> Severity | None:
+    """Return the severity that the settings give the first of some selectors that has one. The longest prefix wins."""
+    for selector in selectors:
         if fitting := [(len(prefix), severity) for prefix, severity in severities if selector.startswith(prefix)]:
-            return replace(finding, severity=Severity(max(fitting)[1]))
-    return finding
+            return Severity(max(fitting)[1])
+    return None

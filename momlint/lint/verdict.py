@@ -157,7 +157,11 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
         is_cut = is_known and any(finding.meaning.fails_unless_accepted for finding in about[entry.id])
         if (entry.undecided or entry.unchecked or depends_on_gap) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
-        if refuting or is_violated:
+        if is_violated and not refuting and entry.unchecked:
+            is_violated = False  # The finding was withdrawn, because the unread part may repair the route.
+        if refuting and all(finding.doubts for finding in refuting):
+            state, reason, evidence = State.DOUBTED, _reason(refuting, by_code), _evidence(refuting)
+        elif refuting or is_violated:
             state, reason, evidence = State.FAILS, _reason(refuting, by_code), _evidence(refuting)
         elif entry.input_error is not None:
             state, reason, evidence = State.UNCHECKED, entry.unchecked, (Evidence(*entry.input_error),)

@@ -129,6 +129,10 @@ def cause_notes(finding: Finding) -> Iterator[tuple[str, str]]:
     """Yield the label and text of each line that says what else follows from the cause of a folded finding."""
     if is_undecided(finding) and len(finding.repeats) > 1:
         yield from _undecided_notes(finding.repeats)
+    for copy in (finding, *finding.repeats):
+        if copy.lost_proof is not None and copy.lost_proof.subject:
+            yield "no longer proved", copy.lost_proof.subject
+            break
     if finding.root_cause is None:
         return
     if finding.root_cause.stranded:

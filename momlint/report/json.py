@@ -149,6 +149,8 @@ def finding_object(finding: Finding) -> dict[str, Any]:
     result["related"] = [*map(_related_object, finding.related)]
     if finding.label:
         result["label"] = finding.label
+    if finding.lost_proof is not None:
+        result["loses_proof"] = True
     if finding.data:
         result["data"] = data_object(finding.data)
     return result

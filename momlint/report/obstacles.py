@@ -145,11 +145,13 @@ def undecided(report: Report) -> tuple[str, list[str]]:
 def incomplete(report: Report) -> tuple[str, list[str]]:
     """Count the gaps, and locate the first."""
     gaps = report.proof.gaps
-    start = f"no {'errors' if report.summary.warnings else 'problems'} found, but"
+    start = f"no {'errors' if report.summary.warnings else 'problems'} found, but "
+    if any(entry.state is not State.HOLDS for entry in report.verdict.requirements):
+        start = ""
     if report.failures:
         return f"{counted(len(report.failures), 'input')} could not be read", []
     if not gaps:
-        return f"{start} some input could not be read", []
+        return f"{start}some input could not be read", []
     # `momlint.report.census` names the unread brokers.
     others = [gap for gap in gaps if reason_of(gap.message) != "broker-not-read"]
     lines = []
@@ -162,7 +164,7 @@ def incomplete(report: Report) -> tuple[str, list[str]]:
     if has_unknown_input and claims.holds(report.verdict, Property.LOOP_FREEDOM):
         lines.append("No message can loop, whatever the unknown filters match.")
     places = {(gap.file, gap.span) for gap in gaps}
-    return f"{start} {counted(len(places), 'place')} could not be evaluated", lines
+    return f"{start}{counted(len(places), 'place')} could not be evaluated", lines
 
 
 def _nodes(report: Report) -> str:

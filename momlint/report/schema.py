@@ -71,6 +71,7 @@ def json_schema() -> dict[str, Any]:
             "witness": object_of({}, witness),
             "affected": object_of({"topics": TEXTS, "pairs": COUNT}),
             "label": TEXT,
+            "loses_proof": {"const": True, "description": "With `--base`: it is an error because a proof is lost."},
             "cause": {**COUNT, "description": "The index of the finding's root cause in `causes`."},
             "data": {
                 "type": "object",

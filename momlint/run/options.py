@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 from momlint.base.access import Access, read_regular, reason, work_tree_of
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 
     from momlint.analysers.catalogue import RuleName
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.comparison.arguments import ComparisonArguments
+    from momlint.comparison.arguments import ComparisonArguments, ReadingSettings
     from momlint.findings.baseline import Baseline
     from momlint.lint import Options
     from momlint.run.config import Config, EngineName
@@ -151,7 +152,17 @@ def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
         var=arguments.var,
         var_file=arguments.var_file,
         read_variables=lambda files: variables_of(config.Config(), files, ()),
+        config=arguments.config,
+        read_settings=partial(_reading_settings, arguments),
     )
+
+
+def _reading_settings(arguments: Arguments, paths: Sequence[str], path_of: Callable[[str], str]) -> ReadingSettings:
+    from momlint.comparison.arguments import ReadingSettings
+
+    settings = config_of(arguments._replace(paths=paths, config=arguments.config and path_of(arguments.config)))
+    variables = variables_of(settings, [*map(path_of, arguments.var_file)], arguments.var)
+    return ReadingSettings(variables, settings.images, _exclusion_patterns(arguments.exclude, settings))
 
 
 def runner_options_of(arguments: Arguments, jobs: int) -> RunnerOptions | None:

@@ -110,3 +110,4 @@ MOM854: E connection-broken
 MOM855: E differs-from-design
 MOM856: W not-in-configuration
 MOM857: N weaker-promise
+MOM858: E proof-lost

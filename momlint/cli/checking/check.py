@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.findings import Report
+    from momlint.findings import Finding, Report
     from momlint.lint.options import Options
     from momlint.report.options import Notes
     from momlint.run.cache.results import RunCache
@@ -267,11 +267,8 @@ def _output(
         remarks += _unused_rule_notes(options.policies, report)
     messages = [] if arguments.quiet else [f"momlint: note: {remark}" for remark in remarks]
     messages += [f"momlint: error: {failure}" for failure in report.failures]
-    code = exit_code(report, fail_on)
     is_unproved = not report.summary.complete or fails_strict_run(report.verdict, report.proof)
-    # With `--strict`, an unproved result fails a run that would otherwise pass, unless `--fail-on` is `never`.
-    if code == exits.OK and options.strict and is_unproved and fail_on != "never":
-        code = exits.UNDECIDED
+    code = exit_code(report, fail_on, fails_strictly=options.strict and is_unproved)
     reports = [(other.text, file) for other, file in (*extra, (rendered, arguments.output))]
     return CheckOutput(reports, messages, code), report
 
@@ -299,18 +296,33 @@ def _baseline_notes(baseline: str, report: Report) -> Iterator[str]:
         yield f"{baseline} has {gone} that this run did not find; run `momlint baseline write`"
 
 
-def exit_code(report: Report, fail_on: FailOnName) -> int:
+def exit_code(report: Report, fail_on: FailOnName, *, fails_strictly: bool = False) -> int:
     """Return 2 for unreadable input or an internal error, 1 for findings, 3 for undecided checks, or else 0.
 
-    Undecided checks give 3 only if no other finding is an error. With ``never``, findings and undecided checks give 0.
+    Undecided checks give 3 only if no other finding is an error. A run that `fails_strictly` gives 3 in place of 0.
+    A lost proof does not replace that code. With ``never``, findings and undecided checks give 0.
     """
     if report.failures or any(finding.code == OWN_FAULT for finding in report.findings):
         return exits.FAULT
     if fail_on == "never":
         return exits.OK
-    severities = [finding.severity for finding in report.findings if finding.code != UNDECIDED_CODE]
-    undecided = report.summary.undecided > 0 or len(severities) < len(report.findings)
-    if undecided and Severity.ERROR not in severities:
+    decided = [finding for finding in report.findings if finding.code != UNDECIDED_CODE]
+    own_severities = [*filter(None, map(_own_severity, decided))]
+    undecided = report.summary.undecided > 0 or len(decided) < len(report.findings)
+    if undecided and Severity.ERROR not in own_severities:
         return exits.UNDECIDED
     limit = Severity(fail_on).rank
-    return exits.FINDINGS if any(severity.rank <= limit for severity in severities) else exits.OK
+    if fails_strictly and all(severity.rank > limit for severity in own_severities):
+        return exits.UNDECIDED
+    return exits.FINDINGS if any(finding.severity.rank <= limit for finding in decided) else exits.OK
+
+
+def _own_severity(finding: Finding) -> Severity | None:
+    """Return the severity that a finding has without the comparison of proofs, or None if it then does not exist."""
+    severities = []
+    for copy in (finding, *finding.repeats):
+        if copy.lost_proof is None:
+            severities.append(copy.severity)
+        elif copy.lost_proof.former_severity:
+            severities.append(Severity(copy.lost_proof.former_severity))
+    return min(severities, key=lambda severity: severity.rank, default=None)

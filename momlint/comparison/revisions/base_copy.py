@@ -24,7 +24,7 @@ class BaseCopy:
     """A revision on disk. `workspace` and the relative file names apply inside `entered`."""
 
     def __init__(self, revision: Revision, arguments: ComparisonArguments, workspace: Workspace) -> None:
-        self._revision = revision
+        self._revision, self._arguments = revision, arguments
         self.submodules = revision.submodules
         self._cache = ReadCache()
         self._folder = revision.mirror_of(os.curdir)
@@ -35,8 +35,8 @@ class BaseCopy:
         except UsageError as error:
             raise UsageError(f"--base: in `{arguments.base}`: {error}") from error
         self.workspace = workspace._replace(
-            root=workspace.root and self._mirrored(workspace.root),
-            exclude=tuple((pattern, self._mirrored(folder)) for pattern, folder in workspace.exclude),
+            root=workspace.root and self.mirrored(workspace.root),
+            exclude=tuple((pattern, self.mirrored(folder)) for pattern, folder in workspace.exclude),
             values=tuple(map(self._former, workspace.values)),
             variables={**workspace.variables, **{name: from_files[name] for name in from_files.keys() - assigned}},
         )
@@ -108,7 +108,16 @@ class BaseCopy:
         with self.entered():
             return text_of(file, self.workspace)
 
-    def _mirrored(self, path: str) -> str:
+    def with_own_settings(self) -> Workspace:
+        """Return the `workspace` with the base's ``vars``, ``images`` and ``exclude``. This may raise `UsageError`."""
+        arguments = self._arguments
+        named = {file: self._former(file) for file in (*arguments.var_file, arguments.config) if file is not None}
+        with self.entered():
+            variables, images, exclude = arguments.read_settings(arguments.paths, named.__getitem__)
+        return self.workspace._replace(variables=variables, images=images, exclude=exclude)
+
+    def mirrored(self, path: str) -> str:
+        """Return the path that stands for one of the work tree inside `entered`."""
         return str(self._revision.mirror_of(path)) if os.path.isabs(path) else path
 
     def _former(self, file: str) -> str:

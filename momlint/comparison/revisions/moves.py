@@ -15,8 +15,16 @@ _MIN_SIMILARITY = 0.5
 _MAX_CANDIDATES = 20
 
 
-def moved_files(added: Iterable[str], deleted: Iterable[str], read: Callable[[str], Text | None]) -> dict[str, str]:
-    """Return the old path of each added file that comes from another folder. `read` also takes an `old_name`."""
+def moved_files(
+    added: Iterable[str],
+    deleted: Iterable[str],
+    read: Callable[[str], Text | None],
+    alike: Callable[[str], str] = posixpath.basename,
+) -> dict[str, str]:
+    """Return the old path of each added file that has moved. `read` also takes an `old_name`.
+
+    `alike` returns the part of a path that a move keeps.
+    """
 
     @cache
     def lines_of(file: str) -> set[str]:
@@ -25,10 +33,10 @@ def moved_files(added: Iterable[str], deleted: Iterable[str], read: Callable[[st
 
     by_name = defaultdict(list)
     for old in sorted(deleted):
-        by_name[posixpath.basename(old)].append(old)
+        by_name[alike(old)].append(old)
     pairs = []
     for new in added:
-        candidates = [(_common_ending(old, new), old) for old in by_name[posixpath.basename(new)]]
+        candidates = [(_common_ending(old, new), old) for old in by_name[alike(new)]]
         for ending, old in sorted(candidates)[-_MAX_CANDIDATES:]:
             before, after = lines_of(old_name(old)), lines_of(new)
             similarity = len(before & after) / max(len(before), len(after), 1)

@@ -93,7 +93,9 @@ def mask_finding(
         )
     steps = tuple(replace(step, message=clean(step.message)) for step in finding.steps)
     cause = finding.root_cause and _mask_cause(finding.root_cause, mask_text)
-    return replace(finding, witness=witness, steps=steps, root_cause=cause, **_common_fields(finding, clean))
+    lost = finding.lost_proof and finding.lost_proof._replace(subject=mask_text(finding.lost_proof.subject))
+    common = _common_fields(finding, clean)
+    return replace(finding, witness=witness, steps=steps, root_cause=cause, lost_proof=lost, **common)
 
 
 def _mask_cause(cause: RootCause, mask_text: Callable[[str], str]) -> RootCause:

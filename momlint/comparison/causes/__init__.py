@@ -1,0 +1,1 @@
+"""Finds the changed line that causes a finding."""

@@ -1,0 +1,7 @@
+"""Fails a change that loses the proof of a topology file. Start with `check`.
+
+1. `former` checks the same topology file in the base, with the settings of the base.
+2. `losses` compares the two verdicts.
+3. `gaps` sets aside the gaps in parts that the change only adds, such as another chart.
+4. `check` makes errors of the findings that withhold the proof.
+"""

@@ -1,0 +1,157 @@
+"""Makes errors of the findings that withhold a proof of the base. MOM858 reports a loss that has no finding."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import phrase
+from momlint.comparison.proofs.former import FormerProof, FormerProofs, predecessor, topology_file_of
+from momlint.comparison.proofs.gaps import GapsInProof
+from momlint.comparison.proofs.losses import Losses, losses_between, may_have_lost
+from momlint.comparison.revisions.affected import names_in
+from momlint.comparison.revisions.changed_texts import ChangedTexts
+from momlint.comparison.revisions.edited_files import relative_name
+from momlint.findings import Finding, Position, Problem, Severity, Span
+from momlint.findings.root_causes import LostProof
+from momlint.findings.verdict import Evidence, State, Verdict
+from momlint.lint.merging import reported_alone, verdict_alone
+from momlint.lint.options import Options
+from momlint.lint.results import FileResult, add_problem
+from momlint.lint.selection import configured_severity, selectors_of
+from momlint.readers.inputs.model import Unit
+
+PROOF_LOST: Final = "MOM858"
+_FIRST_LINE: Final = Span(Position(1, 1), Position(1, 1))
+
+
+class CheckedUnit(NamedTuple):
+    """A topology file or a deployment of the work tree, with its result."""
+
+    unit: Unit
+    result: FileResult
+
+
+class LostProofs:
+    """Compares the proofs of a run with those of its base. `formers` copies the base when it is first needed."""
+
+    def __init__(
+        self, formers: Callable[[], FormerProofs], texts: ChangedTexts, options: Options, *, has_other_settings: bool
+    ) -> None:
+        self._formers, self._texts, self._options = formers, texts, options
+        self._has_other_settings = has_other_settings
+        self._own = FileResult()
+        #: The result in the base of each unit that was compared, by the identity of its result in the work tree.
+        self.former_results: dict[int, FileResult] = {}
+
+    def check(self, checked: Iterable[CheckedUnit]) -> FileResult:
+        """Raise the severity of findings in the results, and return the findings that no result has."""
+        for unit, result in checked:
+            file = topology_file_of(unit)
+            if file is None or not self._options.selects_in(file, PROOF_LOST):
+                continue
+            verdict = verdict_alone(result, self._options)
+            former_file = self._texts.former_name(relative_name(file))
+            if may_have_lost(verdict) and former_file is not None:
+                self._compare(unit, result, verdict, former_file)
+        return self._own
+
+    def _compare(self, unit: Unit, result: FileResult, verdict: Verdict, former_file: str) -> None:
+        edited = self._texts.edited
+        is_touched = self._has_other_settings or not edited.paths.isdisjoint(names_in(unit, self._options.workspace()))
+        # An edit can also take a file out of a deployment.
+        if not (is_touched or edited.deleted or (edited.modified and not isinstance(unit, str))):
+            return
+        file = topology_file_of(unit) or former_file
+        try:
+            former_unit = predecessor(unit, self._formers().units(former_file))
+        except UsageError:
+            self._note_uncompared(file, "its settings cannot be read")
+            return
+        if former_unit is None:
+            return
+        used_files = self._formers().files_of(former_unit)
+        if not is_touched and edited.paths.isdisjoint(used_files):
+            return
+        former = self._formers().checked(former_unit)
+        self.former_results[id(result)] = former.result
+        if former.obstacle:
+            self._note_uncompared(file, former.obstacle)
+            return
+        losses = losses_between(former.verdict, verdict)
+        if losses.claims:
+            self._report(CheckedUnit(unit, result), losses, former, used_files)
+
+    def _report(self, checked: CheckedUnit, losses: Losses, former: FormerProof, used_files: set[str]) -> None:
+        unit, result = checked
+        gaps = GapsInProof(unit, result, former, used_files, self._texts, self._options).found()
+        gap_evidence = {Evidence(gap.code, gap.file or "", gap.span.start.line) for gap in gaps}
+
+        def evidence_of(state: State, findings: Sequence[Evidence]) -> set[Evidence]:
+            if state is State.DEPENDS_ON_GAP:
+                return gap_evidence.intersection(findings)
+            return {evidence._replace(is_acceptable=False) for evidence in findings}
+
+        requirements = [(entry, evidence_of(entry.state, entry.findings)) for entry in losses.requirements]
+        properties = [(entry, evidence_of(entry.state, entry.findings)) for entry in losses.properties]
+        withholding = set().union(*(evidence for _, evidence in (*requirements, *properties)))
+        has_finding = False
+        for position, finding in enumerate(result.findings):
+            places = _as_evidence(finding)
+            if places.isdisjoint(withholding):
+                continue
+            has_finding = True
+            own_losses = Losses(
+                [entry for entry, evidence in requirements if not places.isdisjoint(evidence)],
+                [entry for entry, evidence in properties if not places.isdisjoint(evidence)],
+            )
+            result.findings[position] = self._raised(finding, own_losses)
+        has_error = any(finding.severity is Severity.ERROR for finding in reported_alone(result, self._options))
+        unexplained = Losses(
+            [entry for entry, evidence in requirements if evidence or not entry.findings],
+            [entry for entry, evidence in properties if evidence or not entry.findings],
+        )
+        if unexplained.claims and not (has_finding or has_error):
+            self._add(_problem_of(unexplained, checked, gaps))
+
+    def _raised(self, finding: Finding, losses: Losses) -> Finding:
+        """Return a finding with the severity of a lost proof, unless the settings give it one of its own."""
+        severities = self._options.severities
+        severity = configured_severity([PROOF_LOST], severities) or Severity.ERROR
+        if severity.rank >= finding.severity.rank or configured_severity(selectors_of(finding), severities):
+            return finding
+        return replace(finding, severity=severity, lost_proof=LostProof(losses.subject, finding.severity.value))
+
+    def _note_uncompared(self, file: str, obstacle: str) -> None:
+        help_ = "the change fails no proof of this file; compare with a revision that has one"
+        self._add(Problem("MOM848", _FIRST_LINE, phrase("proof-not-compared", why=obstacle), help_, file=file))
+
+    def _add(self, problem: Problem) -> None:
+        add_problem(self._own, problem, os.curdir, self._options)
+        if problem.code == PROOF_LOST:
+            self._own.findings[-1] = replace(self._own.findings[-1], lost_proof=LostProof())
+
+
+def _as_evidence(finding: Finding) -> set[Evidence]:
+    """Return the forms in which a verdict can cite a finding. It cites a gap where that was found."""
+    places = (finding.file, finding.span), finding.stable_location
+    return {Evidence(finding.code, file, span.start.line) for file, span in places}
+
+
+def _problem_of(losses: Losses, checked: CheckedUnit, gaps: Sequence[Problem]) -> Problem:
+    """Return MOM858 at the first lost requirement, or else at the start of the topology file."""
+    file, span, why = topology_file_of(checked.unit), _FIRST_LINE, "no check covers it"
+    if losses.requirements:
+        lost = losses.requirements[0]
+        file, why = lost.file, lost.reason
+        for entry in checked.result.proof.requirements:
+            if (entry.file, entry.span.start.line) == (lost.file, lost.line):
+                span = entry.span
+    help_ = "restore what the check needs, or remove the requirement"
+    if gaps:
+        why, help_ = gaps[0].message, gaps[0].help
+    message = phrase("proof-lost", subject=losses.subject, why=why)
+    return Problem(PROOF_LOST, span, message, help_, file=file, label="no longer proved")
