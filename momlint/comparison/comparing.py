@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.catalogue import selector_of
 from momlint.base.access import CONFIGURATIONS
 from momlint.base.errors import UsageError
-from momlint.base.old_files import is_old, old_name, plain_name
+from momlint.base.old_files import is_old, plain_name
 from momlint.base.phrasing import Phrase
 from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
@@ -28,7 +28,7 @@ from momlint.comparison.connections.check import ConnectionCheck
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
 from momlint.comparison.renames.check import RenameCheck
-from momlint.comparison.revisions.affected import is_grouped, is_within, may_supply_values
+from momlint.comparison.revisions.affected import is_grouped, is_within, may_supply_values, names_in
 from momlint.comparison.revisions.base_copy import BaseCopy, text_of
 from momlint.comparison.revisions.changed_texts import ChangedTexts
 from momlint.comparison.revisions.edited_files import EditedFiles, edited_files, relative_name
@@ -37,7 +37,7 @@ from momlint.comparison.revisions.moves import files_at, former_paths, moved_fil
 from momlint.comparison.revisions.revision import blob_reader, copy_of_entries
 from momlint.comparison.uncompared import changed_submodules, moved_part
 from momlint.comparison.versions import FileVersions
-from momlint.findings import Finding, Problem, Proof, Report
+from momlint.findings import Finding, Problem, Proof, Report, Severity
 from momlint.findings.verdict import BASE_RUNS
 from momlint.lint import FileResult, Options, merge
 from momlint.lint.failures import guarded
@@ -135,18 +135,11 @@ class BaseComparison:
                 with paused():
                     stack.close()
 
-    def former_contents(self, options: Options) -> dict[str, bytes]:
-        """Return the base's version of each edited file of a topology file. Call this inside `comparing`."""
-        workspace, contents = options.workspace(), {}
-        modified = self._edited_files(options.max_bytes).modified
-        for unit in self._units:
-            if isinstance(unit, str):
-                for file in sorted(modified.intersection(map(relative_name, files_of(unit, workspace)))):
-                    with paused():
-                        text = self._text_of(workspace, old_name(file))
-                    if text is not None:
-                        contents[file] = text.text.encode(errors="replace")
-        return contents
+    def edited_topologies(self, options: Options) -> frozenset[str]:
+        """Return the topology files that are edited, or that read an edited file. Call this inside `comparing`."""
+        workspace = options.workspace()
+        topologies = (unit for unit in self._units if isinstance(unit, str))
+        return frozenset(unit for unit in topologies if not self._edited.isdisjoint(names_in(unit, workspace)))
 
     def merge(self, results: Iterable[FileResult], options: Options) -> Report:
         """Build the report from the results of the units and the effects of the change."""
@@ -188,10 +181,13 @@ class BaseComparison:
             required = {entry.id for entry in result.proof.requirements}
             result.findings += (finding for finding in own.findings if required.intersection(finding.concerns or ()))
         texts = ChangedTexts(self._edited_files(options.max_bytes), versions.text_of)
+        checked = _with_units(results, self._units)
+        proofs = self._lost_proofs(texts, options)
         with paused():
-            lost = guarded(partial(self._find_lost_proofs, results, texts, options), self.arguments.paths[0], options)
-        own.findings += _unaccepted(lost.findings, versions, options)
-        results.append(replace(lost, findings=[]))
+            unproved = guarded(partial(proofs.check, checked), self.arguments.paths[0], options)
+            own.findings += _unaccepted(unproved.findings, versions, options)
+            search = partial(self._find_changed_lines, checked, own, proofs, texts, options)
+            results += replace(unproved, findings=[]), guarded(search, self.arguments.paths[0], options)
         return merge([*results, own], options)
 
     def _check_shrunken(self, results: Sequence[FileResult], options: Options) -> list[FileResult]:
@@ -205,11 +201,32 @@ class BaseComparison:
         skipped = (unit for unit in self._units if topology_file_of(unit) in files and unit not in checked)
         return [lint_unit(unit, options) for unit in skipped]
 
-    def _find_lost_proofs(self, results: Sequence[FileResult], texts: ChangedTexts, options: Options) -> FileResult:
+    def _lost_proofs(self, texts: ChangedTexts, options: Options) -> LostProofs:
         has_other_settings = self._edits_settings(texts.edited, options)
         formers = cache(lambda: FormerProofs(self._copied(), options, has_other_settings=has_other_settings))
-        proofs = LostProofs(formers, texts, options, has_other_settings=has_other_settings)
-        return proofs.check(_with_units(results, self._units))
+        return LostProofs(formers, texts, options, has_other_settings=has_other_settings)
+
+    def _find_changed_lines(
+        self, checked: Sequence[CheckedUnit], own: FileResult, proofs: LostProofs, texts: ChangedTexts, options: Options
+    ) -> FileResult:
+        """Give root causes to the findings of the units. Those of the comparison, in `own`, may share them."""
+        faulty = [entry for entry in checked if any(map(_is_fault, entry.result.findings))]
+        if not (faulty and self._edited and options.finds_root_causes):
+            return FileResult()
+        from momlint.comparison.causes.check import ChangedLines
+
+        changed_lines = ChangedLines(texts, self._kinds, options)
+        old_units = [unit for unit in self._effects.old_units if not isinstance(unit, str)] if self._effects else []
+        for unit, result in faulty:
+            former = proofs.former_results.get(id(result))
+            former_files = {*former.inputs, *former.sources} if former else set()
+            for old_unit in old_units:
+                if not {*old_unit.files}.isdisjoint(result.inputs):
+                    former_files.update(old_unit.files)
+            if not self._edited.isdisjoint(former_files | names_in(unit, options.workspace())):
+                changed_lines.explain(unit, result, former, former_files)
+        changed_lines.join(own)
+        return FileResult()
 
     def _edits_settings(self, edited: EditedFiles, options: Options) -> bool:
         """Return whether the change edits the settings file of the run, or a file of its variables."""
@@ -359,6 +376,10 @@ def _with_units(results: Sequence[FileResult], units: Sequence[Unit]) -> list[Ch
         if matching := by_input.get(unit if isinstance(unit, str) else (unit.name, unit.files, unit.is_supplement)):
             checked.append(CheckedUnit(unit, matching.pop(0)))
     return checked
+
+
+def _is_fault(finding: Finding) -> bool:
+    return finding.severity is not Severity.NOTE and not finding.is_hidden
 
 
 def _unaccepted(findings: Iterable[Finding], versions: FileVersions, options: Options) -> list[Finding]:

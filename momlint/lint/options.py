@@ -83,6 +83,8 @@ class Options:
     finds_root_causes: bool = False
     #: With ``--base``: the content that each edited topology file or sheet has in the base.
     former: Mapping[str, bytes] = field(default_factory=dict)
+    #: With ``--base``: the edited topology files. The comparison searches for their causes, changed lines first.
+    edited_topologies: frozenset[str] = frozenset()
     #: As in `Request`.
     is_trial: bool = False
     is_replay: bool = False

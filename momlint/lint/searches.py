@@ -14,6 +14,8 @@ def needs_root_causes(result: FileResult, opened: Opened, options: Options) -> b
     """Return whether the input is a single topology without broker configuration, and has an error or a warning."""
     if not options.finds_root_causes or opened.deployment is not None or opened.wanted or len(opened.topologies) != 1:
         return False
+    if opened.source.file in options.edited_topologies:
+        return False
     loaded = opened.topologies[0]
     # Each trial would read a file of recovery tables again.
     if loaded.topology is None or loaded.configuration is not None or loaded.topology.recovery_file is not None:

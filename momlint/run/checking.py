@@ -221,7 +221,7 @@ class Run:
         progress("comparing with the base")
         with self._base.comparing(self._kinds, self._all_units, self.options):
             self.failures = [failure for failure in self.failures if not self._base.explains(failure)]
-            self.options = replace(self.options, former=self._base.former_contents(self.options))
+            self.options = replace(self.options, edited_topologies=self._base.edited_topologies(self.options))
             yield self._base.merge
 
     @contextmanager

@@ -38,7 +38,7 @@ def find_root_causes(result: FileResult, opened: Opened, options: Options, servi
     unexplained = {
         index: finding
         for index, finding in enumerate(result.findings)
-        if finding.severity is not Severity.NOTE and not selection.hides(finding)
+        if finding.severity is not Severity.NOTE and not (selection.hides(finding) or finding.root_cause)
     }
     estate = Estate(opened.topologies[0])
     search = _Search(estate, opened, options, result)

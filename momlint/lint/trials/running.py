@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from momlint.analysers.interface import FleetServices
 from momlint.analysers.registry import complete
@@ -25,8 +25,11 @@ from momlint.readers.inputs.reopening import open_edited
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
-    from momlint.readers.inputs.model import Unit
+    from momlint.readers.inputs.model import Unit, Workspace
     from momlint.readers.inputs.opened import Opened
+    from momlint.readers.inputs.opening import Complete
+
+    Reopen: TypeAlias = Callable[[Unit, Workspace, Complete], Opened]
 
 #: The steps that stand for the fixed work of reading an input, and of checking it.
 _READING_STEPS, _CHECKING_STEPS = 1_600, 14_000
@@ -69,13 +72,18 @@ def unit_of(opened: Opened) -> Unit:
 
 
 class Trials:
-    """Tries edits to one unit, within a `budget`. `effort` multiplies the limit of each check."""
+    """Tries edits to one unit, within a `budget`. `effort` multiplies the limit of each check.
 
-    def __init__(self, unit: Unit, options: Options, budget: Budget, *, effort: int = 1) -> None:
+    `reopen` reads the unit after an edit.
+    """
+
+    def __init__(
+        self, unit: Unit, options: Options, budget: Budget, *, effort: int = 1, reopen: Reopen = open_edited
+    ) -> None:
         self.unit = unit
         self.options = options
         self.budget = budget
-        self._effort = effort
+        self._effort, self._reopen = effort, reopen
 
     def run(self, contents: Mapping[str, bytes], depth: Depth = Depth.TOPOLOGIES) -> Outcome | None:
         """Read and check the unit with `contents` in place of those files. Return None if either step gives none."""
@@ -100,7 +108,7 @@ class Trials:
         """Read the unit outside the budget. Raise `OSError`, `UsageError` or `ReadTimeout` if that fails."""
         # Equal texts share their record of what to mask, and an edit can leave a column of a sheet unused.
         with ReadCache().active() if isinstance(self.unit, str) else nullcontext():
-            return open_edited(self.unit, self.options.workspace(contents), complete)
+            return self._reopen(self.unit, self.options.workspace(contents), complete)
 
     def check(
         self,

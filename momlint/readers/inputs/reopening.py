@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
-from momlint.readers.inputs.model import Unit, Workspace
+from collections.abc import Mapping
+
+from momlint.base.errors import UsageError
+from momlint.base.read_cache import real_path
+from momlint.readers.inputs.kinds import TOPOLOGY
+from momlint.readers.inputs.model import Deployment, Unit, Workspace
 from momlint.readers.inputs.opened import Opened
 from momlint.readers.inputs.opening import Complete, open_unit
 from momlint.readers.inputs.units import units_of
@@ -30,3 +35,28 @@ def open_edited(unit: Unit, workspace: Workspace, complete: Complete | None = No
         other for other in units_of(files, workspace) if not isinstance(other, str) and other.files == unit.files
     ]
     return open_unit(regrouped[0], workspace, complete) if len(regrouped) == 1 else opened
+
+
+def open_regrouped(
+    unit: Unit, workspace: Workspace, complete: Complete | None = None, *, kinds: Mapping[str, str]
+) -> Opened:
+    """Like `open_edited`, for an edit that may join or divide deployments. `kinds` has the inputs around the unit.
+
+    Raise `UsageError` if no deployment has the files of the unit any more.
+    """
+    if isinstance(unit, str):
+        return open_unit(unit, workspace, complete)
+    if unit.described_by is not None and not unit.is_supplement:
+        units = units_of([unit.described_by.file], workspace, {unit.described_by.file: TOPOLOGY})
+    else:
+        unedited = {file: kind for file, kind in kinds.items() if real_path(file) not in workspace.contents}
+        units = units_of([*kinds], workspace, unedited, supplements=True)
+
+    def likeness(other: Deployment) -> tuple[bool, bool, int]:
+        shared_files = len(set(other.main_files).intersection(unit.main_files))
+        return other.described_by == unit.described_by, other.name == unit.name, shared_files
+
+    deployments = [other for other in units if isinstance(other, Deployment) and {*other.files} & {*unit.files}]
+    if not deployments:
+        raise UsageError(f"the edit leaves no deployment of {unit.files[0]}")
+    return open_unit(max(deployments, key=likeness), workspace, complete)

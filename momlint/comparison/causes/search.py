@@ -1,0 +1,258 @@
+"""Tries the suspects of a change in order, until each new finding has a cause or the budget ends."""
+
+from __future__ import annotations
+
+import enum
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from itertools import combinations
+from typing import Final, NamedTuple
+
+from momlint.base.spelling import differ_in_number, is_slip
+from momlint.comparison.causes.forgotten import Rename, missed_lines
+from momlint.comparison.causes.suspects import Clues, Suspect
+from momlint.comparison.revisions.changed_texts import ChangedTexts
+from momlint.comparison.revisions.hunks import Hunk, applied, parts_of
+from momlint.findings import Finding
+from momlint.lint.results import FileResult
+from momlint.lint.trials.comparison import Comparison, is_fault
+from momlint.lint.trials.outcome import Outcome
+from momlint.lint.trials.running import Depth, Trials
+
+#: The search completes this many renames. It tries this many of the missed lines of each alone.
+_MAX_RENAMES, _MAX_MISSED = 2, 3
+#: It combines this many of the most likely suspects in pairs.
+_MAX_PAIRED: Final = 4
+
+
+class Remedy(enum.Enum):
+    """What a trial has done to remove some findings."""
+
+    UNDO = enum.auto()
+    #: It has made a rename in lines that the change has missed.
+    COMPLETE = enum.auto()
+    #: It has undone a part that adds required routes, brokers or services. That is probably what the change is for.
+    PROMISE_LESS = enum.auto()
+    UNDO_SEVERAL = enum.auto()
+
+
+class Explanation(NamedTuple):
+    """The `hunks` of a trial, and the findings that it removes. `holds` is True if no fault remains."""
+
+    remedy: Remedy
+    hunks: Suspect
+    findings: frozenset[Finding]
+    holds: bool
+    #: The rename that the hunks complete. After an undo, one whose completion in the `missed` lines works too.
+    rename: Rename | None = None
+    missed: Suspect = ()
+
+
+class Change(NamedTuple):
+    """What a change does to the `files` of one unit."""
+
+    texts: ChangedTexts
+    files: Sequence[str]
+    hunks: Sequence[Hunk]
+    renames: Sequence[Rename]
+
+
+class Search:
+    """Explains some findings of a `result`. `old_faults` are those of the base, if it was checked.
+
+    `has_all_rules` is False if the run selects only some rules. The trials run them all.
+    """
+
+    def __init__(
+        self, trials: Trials, change: Change, result: FileResult, old_faults: Sequence[Finding], *, has_all_rules: bool
+    ) -> None:
+        self._has_all_rules = has_all_rules
+        self._trials, self._change, self._result, self._old_faults = trials, change, result, old_faults
+        self._faults = [*filter(is_fault, result.findings)]
+        self._outcomes: dict[frozenset[Hunk], Outcome | None] = {}
+        #: The hunks that are part of every trial, because they remove another mistake.
+        self._settled: Suspect = ()
+        #: The findings that some trial has kept. No trial lacks them merely because it differs from the run.
+        self._seen: set[Finding] = set()
+
+    def explain(self, findings: Sequence[Finding]) -> list[Explanation]:
+        """Return explanations that share no finding."""
+        explanations = self._round(frozenset(findings))
+        remaining = frozenset(findings).difference(*(explanation.findings for explanation in explanations))
+        repairs = [entry for entry in explanations if entry.remedy in (Remedy.UNDO, Remedy.COMPLETE)]
+        if remaining and repairs:
+            # A loop ends a trial early, so the other mistakes show only without it.
+            self._settled = tuple(hunk for repair in repairs for hunk in repair.hunks)
+            explanations += self._round(remaining)
+        return explanations
+
+    def _round(self, findings: frozenset[Finding]) -> list[Explanation]:
+        """Collect explanations until repairs cover the findings, and keep those that remove the most."""
+        found: list[Explanation] = []
+        unrepaired = set(findings)
+        for explanation in self._explanations(findings):
+            found.append(explanation)
+            if explanation.remedy is not Remedy.PROMISE_LESS:
+                unrepaired -= explanation.findings
+            if not unrepaired:
+                break
+        found.sort(key=lambda entry: (entry.remedy not in (Remedy.UNDO, Remedy.COMPLETE), -len(entry.findings)))
+        chosen, unexplained = [], findings
+        for explanation in found:
+            if removed := explanation.findings & unexplained:
+                chosen.append(self._with_alternative(explanation._replace(findings=removed)))
+                unexplained -= removed
+        return chosen
+
+    def _explanations(self, findings: frozenset[Finding]) -> Iterator[Explanation]:
+        """Yield what the trials explain: completed renames, single hunks, parts of hunks, and then pairs."""
+        clues = Clues(findings, self._change.texts)
+        yield from self._completions(findings, clues)
+        suspects = clues.ranked([hunk for hunk in self._change.hunks if hunk not in self._settled])
+        explained: set[Finding] = set()
+        for suspect in self._with_parts(suspects, clues):
+            if explanation := self._undoing(suspect, findings):
+                explained |= explanation.findings
+                yield self._narrowed(explanation, clues)
+        if findings <= explained:
+            return
+        for first, second in combinations(suspects[:_MAX_PAIRED], 2):
+            if explanation := self._tried(Remedy.UNDO_SEVERAL, (*first, *second), findings - explained):
+                yield explanation
+
+    def _with_parts(self, suspects: Sequence[Suspect], clues: Clues) -> Iterator[Suspect]:
+        """Yield the suspects, and the parts of those that mix a mistake with something that other lines need."""
+        pending = [(clues.rating(suspect[0]), suspect) for suspect in suspects]
+        while pending and not self._trials.budget.is_spent:
+            _, suspect = pending.pop(0)
+            yield suspect
+            outcome = self._outcomes.get(frozenset((*self._settled, *suspect)))
+            if len(suspect) > 1 or (outcome is not None and not Comparison(self._faults, outcome.faults).added):
+                continue
+            for part in self._parts(suspect[0], clues):
+                rating = clues.rating(part)
+                position = next((at for at, (other, _) in enumerate(pending) if other < rating), len(pending))
+                pending.insert(position, (rating, (part,)))
+
+    def _parts(self, hunk: Hunk, clues: Clues) -> list[Hunk]:
+        return sorted(parts_of(hunk, self._change.texts.lines(hunk.file)), key=lambda part: -clues.rating(part))
+
+    def _undoing(self, suspect: Suspect, findings: frozenset[Finding]) -> Explanation | None:
+        explanation = self._tried(Remedy.UNDO, suspect, findings)
+        outcome = self._outcome(suspect)
+        if explanation is None or outcome is None or not _promises_less(outcome.result, self._result):
+            return explanation
+        return explanation._replace(remedy=Remedy.PROMISE_LESS)
+
+    def _narrowed(self, explanation: Explanation, clues: Clues) -> Explanation:
+        """Return the smallest part of an explanation's hunk that removes the same findings."""
+        hunk, *others = explanation.hunks
+        if others or not hunk.lines:
+            return explanation  # All parts of a removal are at one place.
+        for part in self._parts(hunk, clues):
+            narrower = self._undoing((part,), explanation.findings)
+            if narrower is not None and narrower.findings == explanation.findings:
+                return self._narrowed(narrower, clues)
+        return explanation
+
+    def _completions(self, findings: frozenset[Finding], clues: Clues) -> Iterator[Explanation]:
+        """Make the renames of the change in the lines that it has missed."""
+        incomplete = []
+        for rename in self._change.renames:
+            missed = sorted(self._missed(rename), key=lambda hunk: -clues.rating(hunk))
+            # One edited line is more often a mistake, unless it leaves a dangling use of a name.
+            if len(rename.hunks) == 1 and not _is_slip_or_number(rename) and len(missed) == 1:
+                missed = [*filter(clues.is_at, missed)]
+            elif len(rename.hunks) == 1:
+                continue
+            if missed:
+                incomplete.append((clues.rating(missed[0]), rename, missed))
+        incomplete.sort(key=lambda entry: -entry[0])
+        for _, rename, missed in incomplete[:_MAX_RENAMES]:
+            attempts = [(hunk,) for hunk in missed[:_MAX_MISSED]]
+            if 1 < len(missed) <= len(rename.hunks):
+                attempts.append(tuple(missed))
+            for attempt in attempts:
+                if explanation := self._tried(Remedy.COMPLETE, attempt, findings):
+                    yield explanation._replace(rename=rename)
+
+    def _missed(self, rename: Rename) -> Suspect:
+        return tuple(missed_lines(rename, self._change.files, self._change.texts))
+
+    def _with_alternative(self, explanation: Explanation) -> Explanation:
+        """Add that the other lines could follow an edited name or number, if that works as well as undoing it."""
+        if explanation.remedy is not Remedy.UNDO:
+            return explanation
+        for rename in self._change.renames:
+            if rename.hunks == explanation.hunks and not is_slip(rename.new, rename.old):
+                missed = self._missed(rename)
+                completed = self._tried(Remedy.COMPLETE, missed, explanation.findings) if missed else None
+                if completed is not None and completed.findings == explanation.findings:
+                    return explanation._replace(rename=rename, missed=missed)
+        return explanation
+
+    def _tried(self, remedy: Remedy, hunks: Suspect, findings: frozenset[Finding]) -> Explanation | None:
+        """Return an explanation if some hunks remove any of the findings, and add no fault."""
+        outcome = self._outcome(hunks)
+        if outcome is None or not outcome.is_decided:
+            return None
+        comparison = Comparison(self._faults, outcome.faults)
+        removed = findings.intersection(comparison.removed)
+        self._seen |= findings - removed
+        if not removed or self._has_new_fault(comparison, outcome):
+            return None
+        if not removed <= self._seen and self._unedited is not None and self._unedited.is_decided:
+            removed = removed.difference(Comparison(self._faults, self._unedited.faults).removed)
+        return Explanation(remedy, hunks, removed, outcome.holds) if removed else None
+
+    def _has_new_fault(self, comparison: Comparison, outcome: Outcome) -> bool:
+        """Return whether a trial adds a fault. A mistake may have concealed a different one that the base has too."""
+        added = comparison.added
+        if added and not self._has_all_rules and self._unedited is not None:
+            added = outcome.compared_with(self._unedited).added
+        removed_codes = {finding.code for finding in comparison.removed}
+        is_reworded = any(finding.code in removed_codes for finding in added)
+        return is_reworded or bool(Comparison(self._old_faults, added).added)
+
+    @cached_property
+    def _unedited(self) -> Outcome | None:
+        """Return a trial without an edit, if it may differ from the run. The comparison adds to a deployment."""
+        if isinstance(self._trials.unit, str) and self._has_all_rules:
+            return None
+        return self._trials.check(self._trials.open({}), Depth.WHOLE)
+
+    def _outcome(self, hunks: Suspect) -> Outcome | None:
+        all_hunks = frozenset((*self._settled, *hunks))
+        if all_hunks not in self._outcomes:
+            contents = contents_with(all_hunks, self._change.texts)
+            self._outcomes[all_hunks] = None if contents is None else self._trials.run(contents, Depth.WHOLE)
+        return self._outcomes[all_hunks]
+
+
+def contents_with(hunks: frozenset[Hunk], texts: ChangedTexts) -> dict[str, bytes] | None:
+    """Return the content of each file with the text of its hunks, or None if two hunks share a line."""
+    by_file: dict[str, list[Hunk]] = defaultdict(list)
+    for hunk in sorted(hunks, key=lambda hunk: (hunk.file, hunk.lines.start, hunk.text)):
+        by_file[hunk.file].append(hunk)
+    contents = {}
+    for file, own in by_file.items():
+        numbers = [number for hunk in own for number in hunk.lines]
+        if len(set(numbers)) < len(numbers):
+            return None
+        contents[file] = "".join(f"{line}\n" for line in applied(texts.lines(file), own)).encode(errors="replace")
+    return contents
+
+
+def _is_slip_or_number(rename: Rename) -> bool:
+    return is_slip(rename.new, rename.old) or differ_in_number(rename.new, rename.old)
+
+
+def _promises_less(trial: FileResult, run: FileResult) -> bool:
+    """Return whether a trial requires fewer routes or specifications than the run, or checks fewer services."""
+
+    def amounts(result: FileResult) -> tuple[int, int, int]:
+        routes = sum(entry.routes + entry.forbidden for entry in result.proof.requirements)
+        return routes, result.proof.specifications, result.proof.services
+
+    return any(after < before for after, before in zip(amounts(trial), amounts(run), strict=True))
