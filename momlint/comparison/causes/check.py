@@ -110,9 +110,10 @@ class ChangedLines:
 
     def join(self, effects: FileResult) -> None:
         """Put each broken connection or one-sided rename of the comparison into the block of a line that it cites."""
-        by_line = {
-            (cause.line.file, cause.line.span.start.line): cause for cause in self._causes.values() if cause.line
-        }
+        by_line: dict[tuple[str, int], RootCause] = {}
+        for known in self._causes.values():
+            if known.line is not None:
+                by_line[known.line.file, known.line.span.start.line] = known
         for position, finding in enumerate(effects.findings):
             if finding.code not in _ABOUT_BOTH_SIDES or finding.severity is Severity.NOTE:
                 continue
@@ -138,7 +139,8 @@ class ChangedLines:
         """Add the files of an explanation to a result. What its trial has read as a credential stays masked."""
         renamed = explanation.rename.hunks[:1] if explanation.rename else ()
         hunks = (*explanation.hunks, *explanation.missed, *renamed)
-        secret_hunks, secrets = set(), set()
+        secret_hunks: set[Hunk] = set()
+        secrets: set[str] = set()
         for tried in (explanation.hunks, explanation.missed, renamed):
             for file, content in (contents_with(frozenset(tried), self._texts) or {}).items():
                 masked = mask_lines(decode(content)[0].lines)

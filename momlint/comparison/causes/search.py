@@ -170,7 +170,7 @@ class Search:
                 incomplete.append((clues.rating(missed[0]), rename, missed))
         incomplete.sort(key=lambda entry: -entry[0])
         for _, rename, missed in incomplete[:_MAX_RENAMES]:
-            attempts = [(hunk,) for hunk in missed[:_MAX_MISSED]]
+            attempts: list[Suspect] = [(hunk,) for hunk in missed[:_MAX_MISSED]]
             if 1 < len(missed) <= len(rename.hunks):
                 attempts.append(tuple(missed))
             for attempt in attempts:
