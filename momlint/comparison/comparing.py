@@ -24,6 +24,7 @@ from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
 from momlint.comparison.arguments import ComparisonArguments
+from momlint.comparison.causes.subjects import subjects_of
 from momlint.comparison.connections.check import ConnectionCheck
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
@@ -37,7 +38,7 @@ from momlint.comparison.revisions.moves import files_at, former_paths, moved_fil
 from momlint.comparison.revisions.revision import blob_reader, copy_of_entries
 from momlint.comparison.uncompared import changed_submodules, moved_part
 from momlint.comparison.versions import FileVersions
-from momlint.findings import Finding, Problem, Proof, Report, Severity
+from momlint.findings import Finding, Problem, Proof, Report
 from momlint.findings.verdict import BASE_RUNS
 from momlint.lint import FileResult, Options, merge
 from momlint.lint.failures import guarded
@@ -210,22 +211,13 @@ class BaseComparison:
         self, checked: Sequence[CheckedUnit], own: FileResult, proofs: LostProofs, texts: ChangedTexts, options: Options
     ) -> FileResult:
         """Give root causes to the findings of the units. Those of the comparison, in `own`, may share them."""
-        faulty = [entry for entry in checked if any(map(_is_fault, entry.result.findings))]
-        if not (faulty and self._edited and options.finds_root_causes):
+        if not options.finds_root_causes:
             return FileResult()
-        from momlint.comparison.causes.check import ChangedLines
+        old_units = self._effects.old_units if self._effects else ()
+        if subjects := [*subjects_of(checked, proofs.former_results, old_units, texts, options.workspace())]:
+            from momlint.comparison.causes.check import ChangedLines
 
-        changed_lines = ChangedLines(texts, self._kinds, options)
-        old_units = [unit for unit in self._effects.old_units if not isinstance(unit, str)] if self._effects else []
-        for unit, result in faulty:
-            former = proofs.former_results.get(id(result))
-            former_files = {*former.inputs, *former.sources} if former else set()
-            for old_unit in old_units:
-                if not {*old_unit.files}.isdisjoint(result.inputs):
-                    former_files.update(old_unit.files)
-            if not self._edited.isdisjoint(former_files | names_in(unit, options.workspace())):
-                changed_lines.explain(unit, result, former, former_files)
-        changed_lines.join(own)
+            ChangedLines(texts, self._kinds, options).explain(subjects, (entry.result for entry in checked), own)
         return FileResult()
 
     def _edits_settings(self, edited: EditedFiles, options: Options) -> bool:
@@ -376,10 +368,6 @@ def _with_units(results: Sequence[FileResult], units: Sequence[Unit]) -> list[Ch
         if matching := by_input.get(unit if isinstance(unit, str) else (unit.name, unit.files, unit.is_supplement)):
             checked.append(CheckedUnit(unit, matching.pop(0)))
     return checked
-
-
-def _is_fault(finding: Finding) -> bool:
-    return finding.severity is not Severity.NOTE and not finding.is_hidden
 
 
 def _unaccepted(findings: Iterable[Finding], versions: FileVersions, options: Options) -> list[Finding]:

@@ -89,6 +89,29 @@ def _folded(cause: RootCause, findings: Sequence[Finding]) -> Finding:
     return replace(folded, file=line.file, span=line.span, label=line.message, label_location=None, related=related)
 
 
+def _summed_up(undecided: Sequence[Finding]) -> Finding:
+    """Return one finding for the undecided checks of a file."""
+    if len(undecided) == 1:
+        return undecided[0]
+    helps = dict.fromkeys(finding.help for finding in undecided if finding.help)
+    message = f"{len(undecided):,} checks have no answer"
+    return replace(undecided[0], message=message, help="; ".join(helps), shared_entry=None, repeats=tuple(undecided))
+
+
+def _undecided_notes(undecided: Sequence[Finding]) -> Iterator[tuple[str, str]]:
+    """Yield the message of each undecided check. Of many, yield the first of each kind and count the others."""
+    by_kind: dict[Hashable, list[Finding]] = defaultdict(list)
+    for finding in undecided:
+        fields = fields_of(finding.phrase)
+        by_kind[finding.reason, reason_of(fields.get("subject", "")), fields.get("why")].append(finding)
+    kinds = [*by_kind.values()] if len(undecided) > _MAX_NAMES else [[finding] for finding in undecided]
+    for first, *others in kinds[:_MAX_NAMES]:
+        similar = f" (and {counted(len(others), 'similar check')})" if others else ""
+        yield first.rule_name, first.message.removeprefix(f"{first.rule_name}: ") + similar
+    if omitted := sum(map(len, kinds[_MAX_NAMES:])):
+        yield "undecided", f"{counted(omitted, 'more check')} (see `--format concise`)"
+
+
 def _is_requirement(place: Related, finding: Finding) -> bool:
     lines = {(file, span.start.line) for file, span, _ in finding.concerns or ()}
     return (place.file, place.span.start.line) in lines

@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.comparison.causes.forgotten import Rename, renames_in
-from momlint.comparison.causes.search import Change, Explanation, Search, contents_with
-from momlint.comparison.causes.wording import Quoter, cause_of
-from momlint.comparison.revisions.affected import names_in
+from momlint.comparison.causes.quoting import Quoter
+from momlint.comparison.causes.search import Change, Explanation, Search
+from momlint.comparison.causes.subjects import Subject
+from momlint.comparison.causes.wording import cause_of
 from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.hunks import Hunk
 from momlint.compat.wording import without_lines
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
-from momlint.findings.masking import mask_lines
 from momlint.findings.root_causes import RootCause
 from momlint.lint.merging import reported_alone
 from momlint.lint.opening import open_input
@@ -29,11 +27,8 @@ from momlint.lint.searches import find_root_causes
 from momlint.lint.selection import CHANGE_RULES
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.comparison import Comparison, is_fault
-from momlint.lint.trials.running import Trials, trial_options, unit_of
-from momlint.readers.inputs.model import Unit
-from momlint.readers.inputs.opened import Opened
+from momlint.lint.trials.running import Trials, trial_options
 from momlint.readers.inputs.reopening import open_regrouped
-from momlint.source.decoding import decode
 
 #: The rules of a comparison whose findings say that one side of a connection or a name has changed alone.
 _ABOUT_BOTH_SIDES: Final = ("MOM808", "MOM850", "MOM854")
@@ -56,23 +51,35 @@ class ChangedLines:
         self._searches = 0
         #: The causes so far. Deployments that share a file share its findings.
         self._causes: dict[Hashable, RootCause] = {}
+        #: The causes that are at the line of their only finding. Its own help says more, unless others join it.
+        self._spare_causes: dict[Hashable, RootCause] = {}
 
-    def explain(self, unit: Unit, result: FileResult, former: FileResult | None, former_files: Collection[str]) -> None:
-        """Give causes to the findings of a unit. `former` is its result in the base, where it read `former_files`."""
-        self.share(result)
-        if not (findings := self._unexplained(result)):
+    def explain(self, subjects: Iterable[Subject], results: Iterable[FileResult], effects: FileResult) -> None:
+        """Give causes to the findings of the `results`. The `effects` of the change may join their blocks."""
+        for subject in subjects:
+            self._explain(subject)
+        self._join(effects)
+        for result in results:
+            self._share(result)
+
+    def _explain(self, subject: Subject) -> None:
+        unit, result = subject.unit, subject.result
+        for part in (result, *subject.pieces):
+            self._share(part)
+        if not self._unexplained(result):
             return
         opened = open_input(unit, self._options, ALONE)
         pointers: list[tuple[list[int], RootCause]] = []
-        for explanation in self._search(opened, result, findings, former, former_files):
-            quoter = self._quoter(explanation, result)
-            cause = cause_of(explanation, quoter, required_lines(opened), is_deployment=not isinstance(unit, str))
+        for explanation in self._search(subject, is_rendered=opened.is_rendered):
+            quoter = Quoter(explanation, self._texts, result)
+            cause = cause_of(explanation, quoter, required_lines(opened), is_deployment=subject.is_deployment)
             if cause.line is None:
                 positions = [at for at, finding in enumerate(result.findings) if finding in explanation.findings]
                 pointers.append((positions, cause))
-            elif isinstance(unit, str) or not _adds_nothing(cause, explanation):
-                self._causes |= {_identity(finding): cause for finding in explanation.findings}
-        self.share(result)
+                continue
+            causes = self._spare_causes if subject.is_deployment and _adds_nothing(cause, explanation) else self._causes
+            causes |= {_identity(finding): cause for finding in explanation.findings}
+        self._share(result)
         if isinstance(unit, str) and unit in self._options.edited_topologies and self._unexplained(result):
             find_root_causes(result, opened, replace(self._options, edited_topologies=frozenset()), ALONE)
         for positions, cause in pointers:
@@ -80,77 +87,51 @@ class ChangedLines:
 
     def _unexplained(self, result: FileResult) -> list[Finding]:
         reported = {_identity(finding) for finding in reported_alone(result, self._options) if _is_searched(finding)}
+        reported -= self._spare_causes.keys()
         return [finding for finding in result.findings if _identity(finding) in reported and not finding.root_cause]
 
-    def _search(
-        self,
-        opened: Opened,
-        result: FileResult,
-        findings: Sequence[Finding],
-        former: FileResult | None,
-        former_files: Collection[str],
-    ) -> list[Explanation]:
-        unit = unit_of(opened)
-        change = self._change_of(unit, former_files)
-        old_faults = [*filter(is_fault, former.findings)] if former else []
-        findings = _without_old(findings, old_faults, change.renames)
-        if not findings or not change.hunks or self._searches == _MAX_SEARCHES:
+    def _search(self, subject: Subject, *, is_rendered: bool) -> list[Explanation]:
+        texts, results = self._texts, (subject.result, *subject.pieces)
+        files = [file for file in subject.files if len(texts.lines(file)) <= _MAX_LINES]
+        hunks = [hunk for file in files for hunk in texts.hunks(file)]
+        if not hunks or self._searches == _MAX_SEARCHES:
+            return []
+        change = Change(texts, files, hunks, renames_in(hunks, files, texts))
+        old_faults = [*filter(is_fault, subject.former.findings)] if subject.former else []
+        findings = [finding for result in results for finding in self._unexplained(result)]
+        if not (findings := _without_old(findings, old_faults, change.renames)):
             return []
         self._searches += 1
-        kinds = {file: self._kinds[file] for file in change.files if file in self._kinds}
-        budget = self._budget(change, is_rendered=opened.is_rendered)
-        trials = Trials(unit, trial_options(self._options), budget, reopen=partial(open_regrouped, kinds=kinds))
-        return Search(trials, change, result, old_faults, has_all_rules=not self._options.select).explain(findings)
+        size = sum(len(line) + 1 for file in files for line in texts.lines(file))
+        most = min(_MAX_RENDERINGS if is_rendered else _MAX_TRIALS, _MAX_CHARACTERS // (size + 1))
+        budget = Budget(trials=max(most, _MIN_TRIALS), steps=_MAX_STEPS, assured=_MIN_TRIALS)
+        reopen = partial(open_regrouped, kinds={file: self._kinds[file] for file in files if file in self._kinds})
+        trials = Trials(subject.unit, trial_options(self._options), budget, reopen=reopen)
+        whole = replace(subject.result, findings=[finding for result in results for finding in result.findings])
+        return Search(trials, change, whole, old_faults, has_all_rules=not self._options.select).explain(findings)
 
-    def share(self, result: FileResult) -> None:
+    def _share(self, result: FileResult) -> None:
         """Give the findings of a result the causes that were found for them."""
         for position, finding in enumerate(result.findings):
             if cause := self._causes.get(_identity(finding)):
                 result.findings[position] = replace(finding, root_cause=cause)
 
-    def join(self, effects: FileResult) -> None:
-        """Put each broken connection or one-sided rename of the comparison into the block of a line that it cites."""
+    def _join(self, effects: FileResult) -> None:
+        """Put each error or warning of the comparison into the block of its line."""
         by_line: dict[tuple[str, int], RootCause] = {}
-        for known in self._causes.values():
-            if known.line is not None:
-                by_line[known.line.file, known.line.span.start.line] = known
+        for known in (*self._spare_causes.values(), *self._causes.values()):
+            assert known.line is not None
+            by_line[known.line.file, known.line.span.start.line] = known
+        joined = set()
         for position, finding in enumerate(effects.findings):
-            if finding.code not in _ABOUT_BOTH_SIDES or finding.severity is Severity.NOTE:
-                continue
-            places = [(finding.file, finding.span), *((place.file, place.span) for place in finding.related)]
-            for file, span in places:
-                if cause := by_line.get((file, span.start.line)):
-                    effects.findings[position] = replace(finding, root_cause=cause)
-                    break
-
-    def _change_of(self, unit: Unit, former_files: Collection[str]) -> Change:
-        present = self._texts.edited.present
-        files = sorted(present & {*names_in(unit, self._options.workspace()), *former_files})
-        files = [file for file in files if len(self._texts.lines(file)) <= _MAX_LINES]
-        hunks = [hunk for file in files for hunk in self._texts.hunks(file)]
-        return Change(self._texts, files, hunks, renames_in(hunks, files, self._texts) if hunks else ())
-
-    def _budget(self, change: Change, *, is_rendered: bool) -> Budget:
-        size = sum(len(line) + 1 for file in change.files for line in self._texts.lines(file))
-        trials = min(_MAX_RENDERINGS if is_rendered else _MAX_TRIALS, _MAX_CHARACTERS // (size + 1))
-        return Budget(trials=max(trials, _MIN_TRIALS), steps=_MAX_STEPS, assured=_MIN_TRIALS)
-
-    def _quoter(self, explanation: Explanation, result: FileResult) -> Quoter:
-        """Add the files of an explanation to a result. What its trial has read as a credential stays masked."""
-        renamed = explanation.rename.hunks[:1] if explanation.rename else ()
-        hunks = (*explanation.hunks, *explanation.missed, *renamed)
-        secret_hunks: set[Hunk] = set()
-        secrets: set[str] = set()
-        for tried in (explanation.hunks, explanation.missed, renamed):
-            for file, content in (contents_with(frozenset(tried), self._texts) or {}).items():
-                masked = mask_lines(decode(content)[0].lines)
-                secrets.update(_masked_words(masked.original, masked))
-                secret_hunks.update(hunk for hunk in tried if hunk.file == file and _has_word(hunk, secrets))
-        lines = {hunk.file: self._texts.lines(hunk.file) for hunk in hunks}
-        for file, own in lines.items():
-            known = credentials_of(own) | credentials_of(result.sources.get(file, ())) | FileCredentials(values=secrets)
-            result.sources[file] = SourceLines(own, known)
-        return Quoter(lines, {file: mask_lines(result.sources[file]) for file in lines}, secret_hunks)
+            places = [(finding.file, finding.span.start.line)]
+            if finding.code in _ABOUT_BOTH_SIDES:
+                places += ((place.file, place.span.start.line) for place in finding.related)
+            cause = next((by_line[place] for place in places if place in by_line), None)
+            if cause is not None and finding.severity is not Severity.NOTE:
+                effects.findings[position] = replace(finding, root_cause=cause)
+                joined.add(cause)
+        self._causes |= {identity: cause for identity, cause in self._spare_causes.items() if cause in joined}
 
 
 def _add_pointer(result: FileResult, positions: Sequence[int], pointer: RootCause) -> None:
@@ -163,18 +144,6 @@ def _add_pointer(result: FileResult, positions: Sequence[int], pointer: RootCaus
             result.findings[position] = replace(finding, root_cause=cause)
         elif position in positions:
             result.findings[position] = replace(finding, root_cause=pointer)
-
-
-def _masked_words(lines: Iterable[str], masked_lines: Iterable[str]) -> Iterable[str]:
-    """Yield the texts that asterisks replace."""
-    for line, masked in zip(lines, masked_lines, strict=True):
-        if line != masked:
-            hidden = "".join(own if shown == "*" else "\n" for own, shown in zip(line, masked, strict=True))
-            yield from (word for word in hidden.split("\n") if word.strip("*"))
-
-
-def _has_word(hunk: Hunk, words: Iterable[str]) -> bool:
-    return any(word in line for word in words for line in hunk.text)
 
 
 def _is_searched(finding: Finding) -> bool:

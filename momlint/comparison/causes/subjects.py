@@ -1,0 +1,66 @@
+"""Decides what each search covers: a topology file or a deployment, with the files that it reads in either revision."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from momlint.comparison.proofs.check import CheckedUnit
+from momlint.comparison.proofs.former import topology_file_of
+from momlint.comparison.revisions.affected import names_in
+from momlint.comparison.revisions.changed_texts import ChangedTexts
+from momlint.findings import Severity
+from momlint.lint.results import FileResult
+from momlint.readers.inputs.model import Deployment, Unit, Workspace
+
+
+class Subject(NamedTuple):
+    """A unit with its `result`, and with its result in the base if that was checked.
+
+    A mistake can divide a deployment, so that its topology file no longer finds it. `pieces` has the parts' results.
+    """
+
+    unit: Unit
+    result: FileResult
+    former: FileResult | None
+    files: Sequence[str]
+    pieces: Sequence[FileResult] = ()
+
+    @property
+    def is_deployment(self) -> bool:
+        """Return whether it has the configuration of brokers."""
+        return bool(self.pieces) or not isinstance(self.unit, str)
+
+
+def subjects_of(
+    checked: Sequence[CheckedUnit],
+    former_results: Mapping[int, FileResult],
+    old_units: Sequence[Unit],
+    texts: ChangedTexts,
+    workspace: Workspace,
+) -> Iterator[Subject]:
+    """Yield the units that have a fault and read an edited file. `former_results` is as in `LostProofs`."""
+    old_deployments = [unit for unit in old_units if isinstance(unit, Deployment)]
+    for unit, result in checked:
+        if not _has_fault(result):
+            continue
+        former, files, pieces = former_results.get(id(result)), names_in(unit, workspace), []
+        former_names = {texts.former_name(file) for file in files}
+        former_files = {*former.inputs, *former.sources} if former else set()
+        for old in old_deployments:
+            if not former_names.isdisjoint([topology_file_of(old)] if isinstance(unit, str) else old.files):
+                former_files.update(old.files)
+        if isinstance(unit, str):
+            for other, piece in checked:
+                if isinstance(other, Deployment) and other.described_by is None and former_files & {*other.files}:
+                    files.update(other.files)
+                    pieces.append(piece)
+            files.update(file for file in texts.edited.added if texts.former_name(file) in former_files)
+        files.update(former_files)
+        if not texts.edited.paths.isdisjoint(files):
+            yield Subject(unit, result, former, sorted(files & texts.edited.present), pieces)
+
+
+def _has_fault(result: FileResult) -> bool:
+    """Return whether a result has an error or a warning that is not disabled."""
+    return any(finding.severity is not Severity.NOTE and not finding.is_hidden for finding in result.findings)
