@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from momlint.analysers.interface import FleetServices
 from momlint.base.phrasing import phrase
-from momlint.findings import Position, ProvedStatement, Span
+from momlint.findings import CheckedRequirement, Position, ProvedStatement, Span
 from momlint.findings.census import WorkloadOutcome, WorkloadRole
 from momlint.findings.verdict import Credit, Property, add_credit
 from momlint.lint.options import Options
@@ -42,6 +42,33 @@ def report_unread_services(result: FileResult, opened: Opened, options: Options,
             add_problem(result, problem, entry.file, options)
             result.proof.gaps, result.summary.complete = (*result.proof.gaps, problem), False
             break
+    return result
+
+
+def count_unchecked_promises(
+    result: FileResult, opened: Opened, options: Options, services: FleetServices
+) -> FileResult:
+    """Record what a topology file states, if no broker of its deployment was read. No analyser has seen it."""
+    description = opened.description
+    if description is None or result.summary.complete or any(loaded.topology for loaded in opened.topologies):
+        return result
+    if opened.deployment is None or opened.deployment.is_supplement:
+        return result
+    from momlint.model.topology.load import section_place
+
+    for number, checked in enumerate(description.checked):
+        if (model := checked.model) is None:
+            continue
+        for key in model.topics or ():
+            file, span, _ = description.locate(section_place(number, "topics").below(key).key)
+            requirement = CheckedRequirement(key, file, span, unchecked="no broker of its deployment was read")
+            result.proof.requirements = (*result.proof.requirements, requirement)
+        stated = {
+            Property.DELIVERY: model.topics or model.subscriptions or model.queues,
+            Property.SPECIFICATIONS: model.specs,
+            Property.DESIGN: model.design,
+        }
+        result.proof.skipped |= {name for name, section in stated.items() if section}
     return result
 
 

@@ -11,7 +11,13 @@ from typing import Final
 from momlint.analysers.interface import FleetServices
 from momlint.lint import conditions
 from momlint.lint.checks import run_checks
-from momlint.lint.counts import add_census, count_checked_queues, count_scenarios_once, report_unread_services
+from momlint.lint.counts import (
+    add_census,
+    count_checked_queues,
+    count_scenarios_once,
+    count_unchecked_promises,
+    report_unread_services,
+)
 from momlint.lint.deployments import finish_deployment
 from momlint.lint.incomplete import (
     account_for_conditions,
@@ -42,6 +48,7 @@ INPUT_PASSES: Final[tuple[Pass, ...]] = (
     count_scenarios_once,
     add_census,
     count_checked_queues,
+    count_unchecked_promises,
     report_unread_services,
     conditions.certify_bridges,
     # These passes need findings that still point into generated texts.

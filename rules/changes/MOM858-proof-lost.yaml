@@ -3,7 +3,6 @@ id: proof-lost
 title: A change loses a proof
 severity: error
 since: "0.8.0"
-file: topology.yaml
 verdict:
   fault: lost proof
   unaffected: The verdict already has the state of each requirement.
@@ -17,20 +16,70 @@ remedy: >-
 mend: >-
   No automatic fix: the files do not show whether the loss is intended.
 base: |
+  ==> main.tf <==
+  resource "aws_sns_topic" "orders" { name = "orders" }
+  resource "aws_lambda_function" "billing" { function_name = "billing" }
+
+  resource "aws_sns_topic_subscription" "billing" {
+    topic_arn = aws_sns_topic.orders.arn
+    protocol  = "lambda"
+    endpoint  = aws_lambda_function.billing.arn
+  }
+
+  resource "aws_lambda_permission" "billing" {
+    action        = "lambda:InvokeFunction"
+    function_name = aws_lambda_function.billing.arn
+    principal     = "sns.amazonaws.com"
+  }
+
+  ==> topology.yaml <==
   momlint: 1
-  brokers: [shop, depot]
-  links: [[shop, depot]]
+  deployment: .
   topics:
-    orders: {publishers: [shop], subscribers: [depot]}
+    orders: {publishers: [orders], subscribers: [billing]}
 bad: |
+  ==> main.tf <==
+  resource "aws_sns_topic" "orders" { name = "orders" }
+  resource "aws_lambda_function" "billing" { function_name = "billing" }
+
+  resource "aws_sns_topic_subscription" "billing" {
+    topic_arn = aws_sns_topic.orders.arn
+    protocol  = "lambda"
+    endpoint  = aws_lambda_function.billing.arn
+  }
+
+  resource "aws_lambda_permission" "billing" {
+    action        = "lambda:InvokeFunction"
+    function_name = aws_lambda_function.billing.arn
+    principal     = "sns.amazonaws.com"
+  }
+
+  ==> topology.yaml <==
   momlint: 1
-  brokers: [shop, depot]
-  links: [[shop, depot]]
+  deployment: .
   topics:
-    orders: {publishers: [shop], subscribers: []}
+    orders: {publishers: [orders], subscribers: [billing]}
+    refunds: {publishers: [orders], subscribers: [orders]}
 good: |
+  ==> main.tf <==
+  resource "aws_sns_topic" "orders" { name = "orders" }
+  resource "aws_lambda_function" "billing" { function_name = "billing" }
+
+  resource "aws_sns_topic_subscription" "billing" {
+    topic_arn = aws_sns_topic.orders.arn
+    protocol  = "lambda"
+    endpoint  = aws_lambda_function.billing.arn
+  }
+
+  resource "aws_lambda_permission" "billing" {
+    action        = "lambda:InvokeFunction"
+    function_name = aws_lambda_function.billing.arn
+    principal     = "sns.amazonaws.com"
+  }
+
+  ==> topology.yaml <==
   momlint: 1
-  brokers: [shop, depot]
-  links: [[shop, depot]]
+  deployment: .
   topics:
-    orders: {publishers: [shop], subscribers: [depot, shop]}
+    orders: {publishers: [orders], subscribers: [billing]}
+    refunds: {publishers: [orders], subscribers: [billing]}

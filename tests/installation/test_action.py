@@ -18,6 +18,7 @@ import yaml
 from tests.cli.bridged_sites import bridge, commit, site
 from tests.cli.terraform_topics import PROVIDER, topic
 from tests.cli.topologies import BLACK_HOLE, GOOD
+from tests.comparison.estates import VINEYARDS
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import write
 from tests.support.verdicts import MIXED_STATES, verdict_in
@@ -334,6 +335,23 @@ def test_a_base_fails_the_job_if_a_topic_is_recreated(tmp_path: Path) -> None:
     assert job.check() == 1, job.log
     assert "::error file=main.tf,line=6," in job.log
     assert "MOM841" in job.summary
+
+
+@pytest.mark.slow
+def test_a_lost_proof_is_annotated_at_the_changed_line_until_it_is_accepted(tmp_path: Path) -> None:
+    job = Job(tmp_path, {"base": "HEAD", "working-directory": "estate"})
+    write(VINEYARDS, job.workspace / "estate")
+    commit(job.workspace)
+    write(
+        {"group_vars/vineyards.yml": "uplink_hots: cellar\nuplink_topic: soil/#\nkeepalive: 60\n"},
+        job.workspace / "estate",
+    )
+    assert job.check() == 1, job.log
+    assert re.findall("^::error file=(.*?),line=(.*?),", job.log, re.MULTILINE) == [
+        ("estate/group_vars/vineyards.yml", "1")
+    ]
+    write({"momlint.toml": 'severity = {unknown-value = "note"}\n'}, job.workspace / "estate")
+    assert job.check() == 0, job.log
 
 
 def test_a_runner_without_a_python(tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.topologies import BLACK_HOLE, GOOD
+from tests.comparison.estates import MIRRORS, SECOND_PATH
 from tests.installation.hook_projects import commit, pre_commit, repository, results, run
 from tests.run.changed_files import CHANGES, FILES, FLEET, write_files
 
@@ -259,3 +260,19 @@ def test_the_verdict_names_untracked_files(tmp_path: Path, hooks: tuple[Path, st
     assert printed.count("Read, but not tracked by Git: `.env` and `compose.override.yaml`.") == 2, printed
     (project / ".gitignore").unlink()
     assert "not tracked" not in staged_run(project)[1]
+
+
+def test_a_lost_proof_stops_the_commit_until_it_is_accepted(tmp_path: Path, hooks: tuple[Path, str]) -> None:
+    project = configured(tmp_path.name, hooks, "momlint")
+    with (project / ".pre-commit-config.yaml").open("a") as config:
+        config.write("        args: [--base, HEAD]\n")
+    write_files(project, MIRRORS)
+    commit(project)
+    pre_commit(project, "install")
+    git_commit = ("git", "-c", "user.name=a", "-c", "user.email=a@example.org", "commit", "--all", "--message", "Add")
+    for comment, code in (("", 1), ("  # momlint: ignore[MOM804]", 0)):
+        link = SECOND_PATH.replace("\n", f"{comment}\n")
+        write_files(project, {"topology.yaml": MIRRORS["topology.yaml"].replace("topics:\n", f"{link}topics:\n")})
+        ran = run(*git_commit, cwd=project, ok=False)
+        assert ran.returncode == code, ran.stderr
+        assert ("error[MOM804]" in ran.stderr and "--> topology.yaml:8:" in ran.stderr) == bool(code)

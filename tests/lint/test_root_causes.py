@@ -324,7 +324,8 @@ def test_with_a_base_a_new_requirement_keeps_its_own_advice():
     write({"topology.yaml": TWO_WAYS + '  "alarms/#": {publishers: [mill], subscribers: [office]}\n'})
     report = momlint.check("topology.yaml", base="HEAD")
     assert blocks(report) == ["topology.yaml:10"]
-    assert only_cause(report).help.endswith("; or remove what the change adds here")
+    assert only_cause(report).help == ""
+    assert "remove what" not in render("text", report).text
 
 
 @pytest.mark.parametrize("mistake", ["a narrow selector", "a one-way link", "a reversed link", "no prefix"])

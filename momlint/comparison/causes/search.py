@@ -198,8 +198,10 @@ class Search:
         if outcome is None or not outcome.is_decided:
             return None
         comparison = Comparison(self._faults, outcome.faults)
-        removed = findings.intersection(comparison.removed)
-        self._seen |= findings - removed
+        self._seen |= findings.difference(comparison.removed)
+        # A trial that no longer reads a file shows nothing about its findings.
+        read = {*outcome.result.inputs, *outcome.result.sources}
+        removed = findings.intersection(finding for finding in comparison.removed if finding.file in read)
         if not removed or self._has_new_fault(comparison, outcome):
             return None
         if not removed <= self._seen and self._unedited is not None and self._unedited.is_decided:

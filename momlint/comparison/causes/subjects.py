@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -46,17 +47,18 @@ def subjects_of(
             continue
         former, files, pieces = former_results.get(id(result)), names_in(unit, workspace), []
         former_names = {texts.former_name(file) for file in files}
-        former_files = {*former.inputs, *former.sources} if former else set()
+        deployed = {*former.inputs} if former else set()
         for old in old_deployments:
             if not former_names.isdisjoint([topology_file_of(old)] if isinstance(unit, str) else old.files):
-                former_files.update(old.files)
+                deployed.update(old.files)
         if isinstance(unit, str):
+            folders = {posixpath.dirname(file) for file in deployed}
+            nearby = deployed.union(file for file in texts.edited.added if posixpath.dirname(file) in folders)
             for other, piece in checked:
-                if isinstance(other, Deployment) and other.described_by is None and former_files & {*other.files}:
+                if isinstance(other, Deployment) and other.described_by is None and not nearby.isdisjoint(other.files):
                     files.update(other.files)
                     pieces.append(piece)
-            files.update(file for file in texts.edited.added if texts.former_name(file) in former_files)
-        files.update(former_files)
+        files.update(deployed, former.sources if former else ())
         if not texts.edited.paths.isdisjoint(files):
             yield Subject(unit, result, former, sorted(files & texts.edited.present), pieces)
 

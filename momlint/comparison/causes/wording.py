@@ -58,12 +58,13 @@ def _incomplete_rename(
 ) -> RootCause:
     assert explanation.rename is not None
     hunk, *others = explanation.hunks
-    words = quoter.words(hunk)
-    instruction = f"change `{words[0]}` to `{words[1]}`" if words else "make the same change here"
+    old, new, (renamed, *_) = explanation.rename
+    is_quotable = quoter.words(hunk) and quoter.words(renamed)
+    instruction = f"change `{old}` to `{new}`" if is_quotable else "make the same change here"
     if others:
         instruction += f", and likewise in {counted(len(others), 'other line')}"
     places = [quoter.place(other, "the change misses this line too") for other in others[:_MAX_OTHERS]]
-    places.append(quoter.place(explanation.rename.hunks[0], "renamed here"))
+    places.append(quoter.place(renamed, "renamed here"))
     line = quoter.place(hunk, "the change misses this line")
     return RootCause(line, f"{instruction}; {outcome}", suspects=(*places, *own_place))
 
