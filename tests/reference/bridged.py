@@ -318,7 +318,7 @@ class Reference:
             is_bound = "topics" not in rule and publisher.home not in outside
             for topic in self.messages[publisher]:
                 if is_bound or any(pattern.matches(topic) for pattern in filters):
-                    confined.append((publisher, topic, outside - {publisher.home}))
+                    confined.append((publisher, topic, outside))
         return confined
 
     def _clients_outside(self):

@@ -121,6 +121,7 @@ def test_survives_is_undecided() -> None:
         ("failures: {tolerate: {brokers: 1}}", "error", "if broker `hub` fails, topic `patients/#` reaches `spare`"),
         ("colours: {red: [clinic]}\nfailures: {takeover: {clinic: spare}}", "error", "publishers of `clinic` move"),
         ('publications: [{at: cloud, filter: "#"}]', "error", "topic `patients/#` reaches `spare`"),
+        ('publications: [{at: spare, filter: "#"}]', "error", "topic `patients/#` is published at `spare`"),
         ("", "warning", "moves to its standby `spare`, topic `patients/#` reaches `spare`"),
     ],
 )

@@ -1,19 +1,21 @@
 """Checks ``stays-within`` rules: the selected messages must reach only the allowed brokers.
 
 A rule selects topics and brokers, such as the topics with the tag ``personal`` and the brokers at the site ``eu``. Any
-other broker is *outside*. It violates the rule if it has a client of a selected entry, or if any publisher's message on
-such a topic arrives there. It does not matter whether it forwards the message or has a subscriber for it.
+other broker is *outside*. It violates the rule if it has a subscriber of a selected entry, or if any message on such a
+topic is published there or arrives there. It does not matter whether it forwards the message or subscribes to it.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import replace
+from typing import NamedTuple
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
 from momlint.analysers.bridged.deliveries.requirement_findings import witness_of
 from momlint.analysers.bridged.fault_tolerance.standby_leaks import standby_leaks
+from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.policies.publishing import (
@@ -31,6 +33,15 @@ from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity, Witness
 from momlint.model.topology.forbidden import ForbiddenBrokers
+from momlint.model.topology.resolved import Topic
+
+
+class _Client(NamedTuple):
+    """A publisher or subscriber of the entry `topic`, with its location and the words for what it `does`."""
+
+    topic: str
+    place: Place
+    does: str
 
 
 def stays_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
@@ -47,12 +58,19 @@ class _Confinement:
         for number, broker in enumerate(outcomes.relay.topology.brokers):
             if broker.part_of is None and not policy.brokers.fits(broker.id, broker.tags, broker.site):
                 self._outside.add(number)
+        #: The clients of the selected topics at each broker outside.
+        self._clients: dict[int, list[_Client]] = defaultdict(list)
+        for name, topic in self._entries.items():
+            for broker in self._outside.intersection(topic.publishers):
+                self._clients[broker].append(_Client(name, topic.publisher_place(broker), "is published"))
+            for broker in self._outside.intersection(topic.subscribers):
+                self._clients[broker].append(_Client(name, topic.subscriber_place(broker), "is subscribed to"))
 
     def drafts(self) -> Iterator[Draft]:
         sources = [*self._sources()]
         search = self._search(sources)
-        if clients := [*self._clients(search)]:
-            yield from clients
+        if self._clients:
+            yield from self._client_drafts(search)
             search = self._search(sources)
         for _ in range(MAX_ROUNDS):
             escapes = (self._escapes(search, *state) for state in search.verdicts())
@@ -63,38 +81,36 @@ class _Confinement:
             search = self._search(sources)
 
     def _sources(self) -> Iterator[Requirement]:
-        """Yield the selected messages, labelled with their entries. No exception of ``never`` applies to them."""
+        """Yield the selected messages from inside, labelled with their entries. Add the others to `_clients`."""
         relay, overlaps = self._relay, Overlaps(self._relay, [*self._entries.values()])
-        for source in (*entry_sources(relay, relay.topology.topics), *listed_sources(relay)):
-            is_listed = source.label in self._entries
-            if is_listed or selects_everything(self._policy):
-                if inside := tuple(broker for broker in source.publishers if broker not in self._outside):
-                    yield source._replace(publishers=inside)
-                source = source.without(set(inside))  # noqa: PLW2901 - only the other publishers remain
-            # A listed publisher outside has a finding of its own. Undeclared ones need not use the entries' topics.
-            is_declared = source.publication is None or not relay.publishes_anything
-            if source.publishers and is_declared and not is_listed:
-                yield from (part._replace(declared_as=entry.name) for entry, part in overlaps.of(source))
+        topics = {topic.name: topic for topic in relay.topology.topics}
+        for source in (*entry_sources(relay, topics.values()), *listed_sources(relay)):
+            outside = self._outside.intersection(source.publishers)
+            is_listed, parts = source.label in self._entries, [source]
+            if not is_listed:
+                # An undeclared publisher need not use the topics of the entries.
+                is_declared = source.publication is None or not relay.publishes_anything
+                overlapping = overlaps.of(source) if is_declared else ()
+                parts = [part._replace(declared_as=entry.name) for entry, part in overlapping]
+                for broker in outside if parts else ():
+                    place = _publisher_place(relay, source, topics, broker)
+                    self._clients[broker].append(_Client(parts[0].label, place, "is published"))
+            if len(outside) < len(source.publishers):
+                yield from (part.without(outside) for part in ([source] if selects_everything(self._policy) else parts))
 
     def _search(self, sources: list[Requirement]) -> RuleSearch:
         never = ForbiddenBrokers(dict.fromkeys(sorted(self._outside), 0))
         forbidding = (source._replace(topic=replace(source.topic, never=never), never=never) for source in sources)
         return RuleSearch(self._outcomes, forbidding if never else ())
 
-    def _clients(self, search: RuleSearch) -> Iterator[Draft]:
-        """Yield a finding for each broker outside that has a client of a selected entry."""
-        policy, clients = self._policy, defaultdict[int, list[tuple[str, Place, str]]](list)
-        for name, topic in self._entries.items():
-            for broker in self._outside.intersection(topic.publishers):
-                clients[broker].append((name, topic.publisher_place(broker), "is published"))
-            for broker in self._outside.intersection(topic.subscribers):
-                clients[broker].append((name, topic.subscriber_place(broker), "is subscribed to"))
-        arriving = self._affected(search, search.normal, clients) if clients else {}
-        for broker, uses in sorted(clients.items()):
+    def _client_drafts(self, search: RuleSearch) -> Iterator[Draft]:
+        """Yield a finding for each broker outside that has a client."""
+        policy, arriving = self._policy, self._affected(search, search.normal, self._clients)
+        for broker, uses in sorted(self._clients.items()):
             self._outside.remove(broker)
             (topic_name, place, does), name = uses[0], self._relay.names[broker]
             copies = arriving.get(broker, Affected((), 0))
-            topics = {*copies.topics, *(use[0] for use in uses)}
+            topics = {*copies.topics, *(use.topic for use in uses)}
             yield Draft(
                 policy.code,
                 place,
@@ -190,6 +206,13 @@ class _Confinement:
     def _declared(self, broker: int) -> RelatedDraft:
         declared = self._relay.topology.brokers[broker]
         return RelatedDraft(declared.place.key, self._policy.declared(declared))
+
+
+def _publisher_place(relay: Relay, source: Requirement, topics: Mapping[str, Topic], broker: int) -> Place:
+    if source.publication is None:
+        return topics[source.label].publisher_place(broker)
+    needs = (need for need in relay.published_at[broker] if need.entry is None)
+    return next(need.place for need in needs if need.pattern == source.publication.pattern)
 
 
 def _of_entries(labels: Iterable[str], publishers: int) -> Affected:
