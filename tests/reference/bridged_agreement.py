@@ -84,8 +84,8 @@ def _why(document, seed, report):
 def _diff(document, seed, report):
     """Compare a faulty file with the sound one that it came from, and a sound file with itself."""
     old = generate(seed - 1) if seed % 2 else document
-    if old.get("rules") != document.get("rules"):
-        return None  # Both versions get the same custom rules.
+    if "rules" in document:
+        return None  # `diff` does not check custom rules.
     if (check(old) if seed % 2 else report).verdict.status != "proved":
         return None
     write({f"old/{FILE}": text_of(old), f"new/{FILE}": text_of(document)})
