@@ -21,9 +21,9 @@ class RootCause(NamedTuple):
     `line` is the entry or cell that needs the edit, with its label. It is None if no entry stands out, and `suspects`
     then has those that the findings depend on. An empty `help` leaves the finding's own.
 
-    `edits` have passed a check of the whole topology, and `instruction` describes them with their line. `decision` says
-    why ``fix`` leaves them to the author, if it does. `stranded` names the brokers that the findings cut off.
-    A `message` replaces that of the findings in the block.
+    `instruction` describes an edit that has passed a check of the whole topology, with its line. `edits` make it,
+    unless the layout prevents that. `decision` says why ``fix`` leaves it to the author, if it does. `stranded` names
+    the brokers that the findings cut off. A `message` replaces that of the findings in the block.
     """
 
     line: Related | None

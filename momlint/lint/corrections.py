@@ -19,12 +19,11 @@ from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Finding, Related
 from momlint.lint.moving import moved
 from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
+from momlint.lint.required_lines import required_lines
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.comparison import UNDELIVERED, Route, routes_of, undelivered_routes
 from momlint.lint.trials.outcome import Outcome
 from momlint.lint.trials.running import Trials, trial_options, unit_of
-from momlint.model.topology.load import section_place
-from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 from momlint.readers.inputs.overview import real_location
 from momlint.readers.products.registry import PRODUCTS
 
@@ -53,17 +52,6 @@ _EFFORT = 10
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
 _BREAKING: Final = ("MOM1", "MOM808", "MOM813", "MOM814", "MOM815", "MOM816", "MOM9")
-_REQUIREMENTS: Final = (
-    "topics",
-    "publications",
-    "subscriptions",
-    "queues",
-    "failures",
-    "colours",
-    "colors",
-    "scenarios",
-    "specs",
-)
 
 
 class EditedInput:
@@ -181,18 +169,7 @@ class Corrector:
     @cached_property
     def required(self) -> set[Line]:
         """Return the lines of topology files that state what must hold."""
-        lines: set[Line] = set()
-        for loaded in self._opened.topologies:
-            places = [
-                listed.place for key in KEY_OF_ROLE.values() for listed in broker_lists(loaded.checked, key).values()
-            ]
-            for number, (source, document) in enumerate(loaded.documents):
-                if source.file in loaded.kinds:
-                    continue
-                places += [section_place(number, section) for section in _REQUIREMENTS if document.find((section,))]
-            for file, (start, end), _ in map(loaded.locate, places):
-                lines.update((file, line) for line in range(start.line, end.line + (end.column > 1)))
-        return lines
+        return required_lines(self._opened)
 
     @cached_property
     def near_misses(self) -> NearMisses:
@@ -333,9 +310,6 @@ def lead_to_corrections(result: FileResult, opened: Opened, options: Options, se
     corrector = Corrector(opened, options)
     for index, finding in enumerate(result.findings):
         if finding.code != UNDELIVERED or finding.is_hidden or finding.is_at_cause or finding.mistake:
-            continue
-        # A suppression comment may stand at the line of a correction.
-        if finding.root_cause is not None and not result.suppressions:
             continue
         if corrections := corrector.of_finding(finding).corrections:
             result.findings[index] = at_correction(finding, corrections, corrector.required)

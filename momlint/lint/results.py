@@ -171,6 +171,12 @@ def make_finding(
     )
 
 
+def suppresses_undelivered(result: FileResult) -> bool:
+    """Return whether a comment may hide MOM803. It can stand at a line to which only a correction moves the finding."""
+    comments = (comment for of_file in result.suppressions.values() for comment in of_file)
+    return any(not codes or any("MOM803".startswith(code[:6]) for code in codes) for _, codes, _ in comments)
+
+
 def refutes(findings: Iterable[Finding], name: Property) -> bool:
     """Return whether any of the findings refutes a property."""
     return any(name in finding.meaning.refutes for finding in findings)

@@ -67,7 +67,7 @@ PAIR = """\
 momlint: 1
 routing: {protocol: relay, guard: {split_horizon: connection}}
 brokers: [mill, office]
-links: [[mill, office]]
+links: [{between: [mill, office], connection: uplink}]
 topics:
   "weight/#": {publishers: [mill, office], subscribers: [office, mill]}
 """

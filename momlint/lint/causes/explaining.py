@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.findings import Finding, Related, plainest_first
 from momlint.findings.root_causes import RootCause
+from momlint.lint.causes.patches import as_text
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
-from momlint.lint.causes.suspects import last_resort, link_advice, stranded_names
+from momlint.lint.causes.suspects import cut_suspects, last_resort, link_advice, stranded_names
 from momlint.lint.causes.symptoms import FAULTS, Fault
 from momlint.lint.trials.outcome import Outcome
 
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
     from momlint.lint.causes.symptoms import Estate
 
 _MAX_RIVALS: Final = 2
+_NO_PATCH: Final = "the edit would lose a comment, or change the other uses of an anchor"
 
 
 class Repaired(NamedTuple):
@@ -44,23 +46,32 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     if relaxation.tier is Tier.RESTORED:
         return RootCause(_labelled(relaxation, "the change causes this"), advice, stranded=stranded)
     instruction = f"{relaxation.instruction} on line {relaxation.span.start.line}"
-    if not rivals and relaxation.tier is not Tier.GUESS:
+    edits, lead = as_text(estate.files, relaxation.edits), plainest_first(findings)[0]
+    if not rivals and relaxation.tier.accuses:
         line = _labelled(relaxation, "the likely cause" if relaxation.proviso else "the cause")
         advice += last_resort(estate, findings)
-        lead = plainest_first(findings)[0]
         if relaxation.proviso and FAULTS.get(lead.code) == (Fault.DELAY,):
             advice += f"; otherwise {lead.help}"
-        decision = _decision(relaxation, findings)
-        return RootCause(line, advice, relaxation.edits, instruction, decision, stranded=stranded)
+        decision = _decision(relaxation, findings) if edits else _NO_PATCH
+        return RootCause(line, advice, edits, instruction, decision, stranded=stranded)
     suspects = []
     for repair in repairs[: 1 + _MAX_RIVALS]:
         label = f"one repair: {repair.relaxation.instruction}" if repair.after else "this may be the cause too"
         suspects.append(_labelled(repair.relaxation, label))
-    advice = f"no single line stands out; {_advice(relaxation, instruction, after)}"
-    if stranded and relaxation.tier is Tier.GUESS:
-        advice = f"{link_advice(estate, findings, stranded)}; or {_advice(relaxation, instruction, after)}"
-    decision = "other edits may repair it too"
-    return RootCause(None, advice, relaxation.edits, instruction, decision, tuple(suspects), stranded)
+    advice = _advice(relaxation, instruction, after)
+    if relaxation.tier.accuses:
+        advice, decision = f"no single line stands out; {advice}", "other edits may repair it too"
+        return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded)
+    # The edit only silences the findings if the mistake is elsewhere, so the cut and the missing link come first.
+    if stranded:
+        advice = f"{link_advice(estate, findings, stranded)}; or {advice}"
+        suspects += cut_suspects(estate, findings, stranded)
+    elif relaxation.tier is Tier.ADDITION or not lead.help:
+        advice = f"no single line stands out; {advice}"
+    else:
+        advice = f"{lead.help}; or {advice}"
+    decision = "nothing shows that this line is wrong"
+    return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded)
 
 
 def _advice(relaxation: Relaxation, instruction: str, after: Outcome) -> str:

@@ -11,8 +11,7 @@ import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from momlint.findings.root_causes import TextEdit
-from momlint.lint.causes.editing import Edits
+from momlint.lint.causes.editing import Act, DataEdit, Edits
 from momlint.lint.causes.reach import route_of
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
@@ -36,12 +35,15 @@ def shortened_ranges(symptoms: Symptoms) -> Edits:
     for source, _ in estate.loaded.documents:
         named += [word for word in re.findall(r"[\w.-]+", source.text) if word in estate.graph.numbers]
     numbers = {int(digits) for name in named for digits in _NUMBER.findall(name)}
-    edits = set()
+    edits = []
+    shortened: set[Node] = set()
     for entry in estate.brokers:
         for node in _range_nodes(entry.value("for_each")):
-            if (bounds := _RANGE.fullmatch(node.text)) and (values := _kept(bounds, numbers)):
-                edits.add(TextEdit(entry.file, node.span, json.dumps(values)))
-    return tuple(sorted(edits))
+            if node not in shortened and (bounds := _RANGE.fullmatch(node.text)) and (values := _kept(bounds, numbers)):
+                shortened.add(node)
+                path = estate.files.paths_of(node)[0]
+                edits.append(DataEdit(entry.file, Act.PUT, path, json.dumps(values), is_shared=True))
+    return tuple(edits)
 
 
 def _range_nodes(table: Node | None) -> Iterator[ScalarNode]:

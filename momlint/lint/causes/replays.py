@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.stopping import size_of
@@ -86,8 +86,9 @@ class EditChecks:
 
     def _read(self, trials: Trials, edits: Edits) -> Opened | None:
         """Return None also if the edited files hold no topology, or a much larger one."""
-        contents = self._estate.files.contents(edits)
-        opened = None if contents is None else trials.read(contents)
+        files = self._estate.files
+        contents = files.contents(edits)
+        opened = None if contents is None else trials.read(contents, partial(files.parsed, edits))
         if opened is None or len(opened.topologies) != 1 or (topology := opened.topologies[0].topology) is None:
             return None
         # An error of input may have dropped most links.

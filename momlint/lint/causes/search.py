@@ -12,11 +12,13 @@ from momlint.lint.causes.explaining import Repaired, cause_from
 from momlint.lint.causes.relaxations import restored
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.relaxations.listing import relaxations_for
+from momlint.lint.causes.relaxations.spellings import UNKNOWN_NAMES
 from momlint.lint.causes.removals import Removal
 from momlint.lint.causes.replays import EditChecks, Replay
 from momlint.lint.causes.suspects import add_suspects
 from momlint.lint.causes.symptoms import FAULTS, Estate, Symptoms, is_about_input
-from momlint.lint.corrections import Correction, Corrector, at_correction
+from momlint.lint.corrections import Correction, at_correction
+from momlint.lint.results import suppresses_undelivered
 from momlint.lint.selection import FindingFilter
 from momlint.lint.trials.comparison import UNDELIVERED, Comparison
 
@@ -40,7 +42,7 @@ def find_root_causes(result: FileResult, opened: Opened, options: Options, servi
         for index, finding in enumerate(result.findings)
         if finding.severity is not Severity.NOTE and not (selection.hides(finding) or finding.root_cause)
     }
-    estate = Estate(opened.topologies[0])
+    estate = Estate(opened)
     search = _Search(estate, opened, options, result)
     for _ in range(_MAX_CAUSES):
         findings = list(unexplained.values())
@@ -65,11 +67,10 @@ class _Search:
 
     def __init__(self, estate: Estate, opened: Opened, options: Options, result: FileResult) -> None:
         self._estate, self._former = estate, options.former
-        self._corrector = Corrector(opened, options)
         self._checks = EditChecks(estate, opened, options, result)
         #: The repairs that the latest findings carry themselves.
         self.removal: Removal | None = None
-        self._has_suppressions = bool(result.suppressions)
+        self._has_suppressions = suppresses_undelivered(result)
         #: The relaxation that has passed both checks, while the search looks for its rivals.
         self._passed: Relaxation | None = None
 
@@ -78,9 +79,10 @@ class _Search:
         if not any(finding.severity is Severity.ERROR or finding.code in FAULTS for finding in findings):
             return []
         symptoms = Symptoms(self._estate, findings)
-        undone = restored.relaxations(symptoms, self._former, self._corrector.required) if self._former else []
-        # One error of input is at its own line, and a large estate answers before any check.
-        is_searched = bool(symptoms.samples) or (len(findings) > 1 and self._checks.is_small)
+        undone = restored.relaxations(symptoms, self._former, self._estate.required) if self._former else []
+        # One error of input is at its own line, unless a declaration is misspelt. A large estate answers at once.
+        may_be_elsewhere = len(findings) > 1 or findings[0].code in UNKNOWN_NAMES
+        is_searched = bool(symptoms.samples) or (may_be_elsewhere and self._checks.is_small)
         if len(undone) == 1 and (repair := self._verified(undone[0], findings)):
             return [repair]
         if (before := self._checks.before) is None:
@@ -89,7 +91,7 @@ class _Search:
         if self._checks.is_exhausted or not (undone or is_searched):
             return []
         replay = Replay(self._checks, before, symptoms)
-        relaxations = [*undone, *(relaxations_for(symptoms, findings, self._corrector) if is_searched else ())]
+        relaxations = [*undone, *(relaxations_for(symptoms, findings) if is_searched else ())]
         likely = [relaxation for relaxation in relaxations if relaxation.tier is not Tier.GUESS]
         partial: list[tuple[int, Relaxation]] = []
         if repairs := self._complete(replay, likely, findings, partial):
@@ -100,7 +102,8 @@ class _Search:
             return repairs
         # The file may have several mistakes. A number that repairs only a part is probably right, though.
         for _, relaxation in sorted(partial, key=lambda pair: pair[0]):
-            repair = None if relaxation.proviso else self._verified(relaxation, findings)
+            is_doubtful = relaxation.proviso or relaxation.tier >= Tier.CONCESSION
+            repair = None if is_doubtful else self._verified(relaxation, findings)
             if repair is not None and _is_separate(repair, findings):
                 return [repair]
         return []
@@ -130,11 +133,11 @@ class _Search:
         for relaxation, after, _ in repairs:
             if (miss := relaxation.correction) is not None and after is not None:
                 _, old, new = miss.replacements[0]
-                is_in_use = miss.kind == "spelling" and not self._corrector.near_misses.is_stray(old, new)
+                is_in_use = miss.kind == "spelling" and not self._estate.near_misses.is_stray(old, new)
                 corrections.append(Correction(miss, (), len(after.faults), relaxation.changes_requirement, is_in_use))
         if finding.code != UNDELIVERED or not corrections or self._has_suppressions:
             return finding
-        return at_correction(finding, corrections, self._corrector.required)
+        return at_correction(finding, corrections, self._estate.required)
 
     def _passing(
         self, replay: Replay, tier: Sequence[Relaxation], partial: list[tuple[int, Relaxation]]
@@ -149,7 +152,8 @@ class _Search:
             if self._passed is not None:
                 if not self._checks.has_spare_work:
                     return
-                if relaxation.line == self._passed.line or relaxation.rating < _RIVAL_SHARE * self._passed.rating:
+                is_same_line = relaxation.line == self._passed.line or relaxation.is_shared
+                if is_same_line or relaxation.rating < _RIVAL_SHARE * self._passed.rating:
                     continue
                 rivals += 1
             faults = replay.faults_after(relaxation.edits)

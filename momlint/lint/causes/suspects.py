@@ -109,6 +109,13 @@ def last_resort(estate: Estate, findings: Sequence[Finding]) -> str:
 
 def _missing_link(estate: Estate, findings: Sequence[Finding], stranded: set[int]) -> RootCause:
     names = tuple(estate.names[broker] for broker in sorted(stranded))
+    suspects = cut_suspects(estate, findings, names)
+    return RootCause(None, link_advice(estate, findings, names), suspects=tuple(suspects), stranded=names)
+
+
+def cut_suspects(estate: Estate, findings: Sequence[Finding], names: Sequence[str]) -> list[Related]:
+    """Return the links that cross the cut around some brokers. If there is none, return the first of the brokers."""
+    stranded = {estate.graph.numbers[name] for name in names}
     # A cut that needs no failure has no critical link: those that cross it lead the other way.
     is_critical = estate.graph.failure_of(plainest_first(findings)[0]) != Failure()
     crossing: dict[tuple[str, int], Related] = {}
@@ -120,7 +127,7 @@ def _missing_link(estate: Estate, findings: Sequence[Finding], stranded: set[int
     if not suspects:
         file, span, _ = estate.loaded.locate(estate.topology.brokers[min(stranded)].place.key)
         suspects.append(Related(file, span, f"no link joins `{names[0]}` to the others"))
-    return RootCause(None, link_advice(estate, findings, names), suspects=tuple(suspects), stranded=names)
+    return suspects
 
 
 def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[str]) -> str:

@@ -13,11 +13,14 @@ from momlint.base.phrasing import arrow
 from momlint.findings import plainest_first
 from momlint.lint.causes.editing import Files
 from momlint.lint.causes.reach import Graph
+from momlint.lint.near_misses import Line, NearMisses
+from momlint.lint.required_lines import required_lines
 from momlint.model.topology.written_nodes import WrittenNode, written_nodes
+from momlint.source.patching import comments
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
-    from momlint.model.topology.load import LoadedTopology
+    from momlint.readers.inputs.opened import Opened
 
 
 class Fault(enum.Enum):
@@ -44,8 +47,10 @@ _MAX_NEAR, _MAX_CITING = 6, 200
 class Estate:
     """A topology with its texts, its graph and the nodes of its entries."""
 
-    def __init__(self, loaded: LoadedTopology) -> None:
+    def __init__(self, opened: Opened) -> None:
+        loaded = opened.topologies[0]
         assert loaded.topology is not None
+        self._opened = opened
         self.loaded = loaded
         self.topology = loaded.topology
         self.files = Files(loaded)
@@ -68,6 +73,27 @@ class Estate:
         """Return the entries of ``topics``."""
         return written_nodes(self.loaded, "topics")
 
+    @cached_property
+    def required(self) -> set[Line]:
+        """Return the lines that state what must hold."""
+        return required_lines(self._opened)
+
+    @cached_property
+    def near_misses(self) -> NearMisses:
+        """Return the source of other spellings. A word in a comment confirms none."""
+        texts = {source.file: source.lines for source in self.loaded.sources}
+        for file in self.files.documents:
+            texts[file] = [line.rstrip().removesuffix("".join(comments(line))) for line in texts[file]]
+        return NearMisses(texts, (), self.required)
+
+    @cached_property
+    def with_clients(self) -> set[int]:
+        """Return the brokers that publish or subscribe to a topic."""
+        topology = self.topology
+        brokers = {broker for topic in topology.topics for broker in (*topic.publishers, *topic.subscribers)}
+        interests = (*(topology.publications or ()), *(topology.subscriptions or ()))
+        return brokers | {interest.broker for interest in interests}
+
 
 class Symptoms:
     """What some findings show about the place of their cause. Brokers and links are indices."""
@@ -86,6 +112,8 @@ class Symptoms:
         #: The lines that the findings point at, and those of them that have a finding about the input.
         self.cited: set[tuple[str, int]] = set()
         self.suspicious: set[tuple[str, int]] = set()
+        #: The lines of the filters that forward nothing.
+        self.unused = {(finding.file, finding.span.start.line) for finding in findings if finding.code == "MOM805"}
         for finding in findings[:_MAX_CITING]:
             lines = [(finding.file, finding.span.start.line)]
             lines += [(cited.file, cited.span.start.line) for cited in (*finding.related, *finding.steps)]

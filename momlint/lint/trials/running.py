@@ -22,6 +22,7 @@ from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.outcome import Outcome
 from momlint.readers.inputs.model import ReadTimeout
 from momlint.readers.inputs.reopening import open_edited
+from momlint.source.readers import Reader, read_any
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
@@ -74,11 +75,11 @@ def unit_of(opened: Opened) -> Unit:
 class Trials:
     """Tries edits to one unit, within a `budget`. `effort` multiplies the limit of each check.
 
-    `reopen` reads the unit after an edit.
+    `reopen` reads the unit after an edit, in place of `open_edited`.
     """
 
     def __init__(
-        self, unit: Unit, options: Options, budget: Budget, *, effort: int = 1, reopen: Reopen = open_edited
+        self, unit: Unit, options: Options, budget: Budget, *, effort: int = 1, reopen: Reopen | None = None
     ) -> None:
         self.unit = unit
         self.options = options
@@ -90,12 +91,15 @@ class Trials:
         opened = self.read(contents)
         return None if opened is None else self.check(opened, depth)
 
-    def read(self, contents: Mapping[str, bytes]) -> Opened | None:
-        """Start a trial, and read the unit. Return None if the budget is spent, or the unit can no longer be read."""
+    def read(self, contents: Mapping[str, bytes], reader: Reader = read_any) -> Opened | None:
+        """Start a trial, and read the unit. Return None if the budget is spent, or the unit can no longer be read.
+
+        `reader` parses the YAML of a topology file, and so can edit its data.
+        """
         if not self.budget.start_trial():
             return None
         try:
-            opened = self.open(contents)
+            opened = self.open(contents, reader)
         except (OSError, UsageError):
             return None  # The edit has changed the name or the kind of a file.
         except ReadTimeout:
@@ -104,11 +108,14 @@ class Trials:
         self.budget.spend(_READING_STEPS + _STEPS_PER_ELEMENT * _size(opened))
         return opened
 
-    def open(self, contents: Mapping[str, bytes]) -> Opened:
+    def open(self, contents: Mapping[str, bytes], reader: Reader = read_any) -> Opened:
         """Read the unit outside the budget. Raise `OSError`, `UsageError` or `ReadTimeout` if that fails."""
+        workspace = self.options.workspace(contents)
         # Equal texts share their record of what to mask, and an edit can leave a column of a sheet unused.
         with ReadCache().active() if isinstance(self.unit, str) else nullcontext():
-            return self._reopen(self.unit, self.options.workspace(contents), complete)
+            if self._reopen is not None:
+                return self._reopen(self.unit, workspace, complete)
+            return open_edited(self.unit, workspace, complete, reader)
 
     def check(
         self,

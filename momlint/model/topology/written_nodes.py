@@ -15,12 +15,13 @@ if TYPE_CHECKING:
 
 
 class WrittenNode(NamedTuple):
-    """The value of an entry in a `file`, with its `key` unless it is an item of a list.
+    """The value of an entry in a `file`, with its `key` unless it is an item of a list. `path` leads to it.
 
     `members` holds the indices of the brokers, links or topics that the entry makes, and `rows` its ``for_each``.
     """
 
     file: str
+    path: tuple[str | int, ...]
     node: Node
     key: ScalarNode | None = None
     members: Sequence[int] = ()
@@ -43,7 +44,7 @@ def written_nodes(loaded: LoadedTopology, section: Literal["brokers", "links", "
         rows = loaded.checked[number].rows
         for segment, key, node in _children(document.find((section,))):
             own = members.get((number, section, segment), ())
-            nodes.append(WrittenNode(source.file, node, key, own, rows.get((section, segment), ())))
+            nodes.append(WrittenNode(source.file, (section, segment), node, key, own, rows.get((section, segment), ())))
     return nodes
 
 
@@ -51,7 +52,7 @@ def written_values(loaded: LoadedTopology, *keys: str) -> Iterator[WrittenNode]:
     """Yield the value at a path of keys, such as ``failures``, ``takeover``, in each document that has it."""
     for source, document in loaded.documents:
         if (node := document.find(keys)) is not None:
-            yield WrittenNode(source.file, node)
+            yield WrittenNode(source.file, keys, node)
 
 
 def value_place(entry: Place, key: str) -> Place:

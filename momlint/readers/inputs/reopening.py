@@ -11,14 +11,17 @@ from momlint.readers.inputs.model import Deployment, Unit, Workspace
 from momlint.readers.inputs.opened import Opened
 from momlint.readers.inputs.opening import Complete, open_unit
 from momlint.readers.inputs.units import units_of
+from momlint.source.readers import Reader, read_any
 
 
-def open_edited(unit: Unit, workspace: Workspace, complete: Complete | None = None) -> Opened:
+def open_edited(
+    unit: Unit, workspace: Workspace, complete: Complete | None = None, reader: Reader = read_any
+) -> Opened:
     """Open a unit with the contents of `workspace`. Raise `OSError` if a main file cannot be read.
 
     A deployment stores what its addresses lead to. If the edit starts a link to another address, it is found again.
     """
-    opened = open_unit(unit, workspace, complete)
+    opened = open_unit(unit, workspace, complete, reader)
     if isinstance(unit, str):
         return opened
     brokers = (broker for part in opened.joined.values() for broker in part.network.brokers.values())

@@ -3,7 +3,8 @@
 Each pass takes three steps, and the passes repeat until nothing changes:
 
 1. `momlint.tools.fixing.repairing` applies the repairs that loop and duplicate findings carry.
-2. `momlint.tools.fixing.correcting` corrects the typos and wrong directions behind undelivered messages.
+2. `momlint.tools.fixing.correcting` corrects the typos and wrong directions behind undelivered messages. In a
+   topology file, `momlint.tools.fixing.root_causes` has already done that.
 3. `momlint.tools.fixing.smallest` searches for the smallest set of the other candidate edits.
 
 A *state* is a `Snapshot`: one version of the files, with its findings. Nothing is written to disk here.
@@ -30,6 +31,7 @@ from momlint.tools.fixing.correcting import apply_corrections
 from momlint.tools.fixing.deliveries import measure
 from momlint.tools.fixing.link_changes import apply_candidates
 from momlint.tools.fixing.repairing import apply_repairs
+from momlint.tools.fixing.root_causes import is_searched
 from momlint.tools.fixing.shared_entries import folded_candidates
 from momlint.tools.fixing.smallest import MAX_TRIALS, CandidateSetResult, FixSearch, Size
 from momlint.tools.fixing.trials import MAX_PASSES, FixTrials
@@ -59,6 +61,7 @@ class BridgedFixer:
             before = state
             if not self.trials.safe:
                 state = apply_repairs(self.trials, state, self._why)
+            if not (self.trials.safe or is_searched(state)):
                 state, self._is_ambiguous = apply_corrections(self.trials, state, self._why)
             for number in range(len(state.opened.topologies)):
                 state = self._fix_topology(state, number)
@@ -113,7 +116,13 @@ class BridgedFixer:
         loaded = state.opened.topologies[number]
         proposed = folded_candidates(loaded, candidates(loaded, state.findings))
         pool = [candidate for candidate in proposed if candidate.is_safe or not self.trials.safe]
-        if self._is_ambiguous:
+        left = self.trials.left_to_author
+        pool = [
+            candidate
+            for candidate in pool
+            if candidate.is_safe or key_of(state.findings[candidate.finding]) not in left
+        ]
+        if self._is_ambiguous or any(code == UNDELIVERED for code, *_ in left):
             pool = [candidate for candidate in pool if state.findings[candidate.finding].code != UNDELIVERED]
         if not pool or loaded.topology is None:
             return None

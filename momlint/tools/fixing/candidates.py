@@ -208,6 +208,9 @@ class Sites:
                 if self.relay.topology.links[change.arc.link].id in self._unmodelled:
                     return None
                 site = self.site(change.arc, change.place)
+                # In a topology file, a direction, a `deny` or a hop limit states the design.
+                if change.kind != "filter" and not self._is_configuration(site):
+                    return None
                 match change.kind:
                     case "hops":
                         hops[site] = max(hops.get(site, 0), change.hop)
@@ -227,6 +230,11 @@ class Sites:
         steps = [FixStep(site, "limit", (hop,)) for site, hop in hops.items()]
         steps += [FixStep(site, "limit_subscriptions", (away,)) for site, away in demand_hops.items()]
         return (*steps, *others.values())
+
+    def _is_configuration(self, site: EditSite) -> bool:
+        """Return whether a location is in the files of a broker, and not in a topology file."""
+        is_topology = any(source.file == site.file for source, _ in self.loaded.documents)
+        return self.loaded.configuration is not None and (site.file in self.loaded.kinds or not is_topology)
 
 
 # Candidates by rule

@@ -112,12 +112,16 @@ class Fixer:
         return results
 
     def _fix_unit(self, unit: Unit) -> FixResult:
-        """Apply the routed and bridged fixes to one unit, then the advised edits and the clean-up fixes."""
+        """Apply the routed fixes to one unit, then the advised edits, the bridged fixes and the clean-up fixes."""
         trials = FixTrials(self._checker, unit, safe=self.safe)
         start = self._checker.current(unit, self.contents)
         bridged = BridgedFixer(trials)
         advised: dict[tuple[object, ...], str] = {}
-        state = fix_root_causes(trials, bridged.fix(fix_routed(trials, start)), advised)
+        # The causes come first, because another fix could remove their findings and leave the mistake.
+        corrected = fix_root_causes(trials, fix_routed(trials, start), advised)
+        state = bridged.fix(corrected)
+        if state is not corrected:
+            state = fix_root_causes(trials, state, advised)
         bridged.note_remaining(state, self._values.declined, advised)
         changes = state.changes
         state = self._verified(trials, start, clean_up(trials, state))

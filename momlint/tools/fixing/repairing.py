@@ -27,9 +27,8 @@ _MAX_REPAIRS = 100
 def apply_repairs(trials: FixTrials, state: Snapshot, reasons: dict[tuple[object, ...], str]) -> Snapshot:
     """Apply repairs one at a time, because each can invalidate the others. Record refusals in `reasons`."""
     for _ in range(_MAX_REPAIRS):
-        finding = next(
-            (candidate for candidate in state.findings if candidate.repair and key_of(candidate) not in reasons), None
-        )
+        skipped = reasons.keys() | trials.left_to_author
+        finding = next((other for other in state.findings if other.repair and key_of(other) not in skipped), None)
         if finding is None:
             break
         try:

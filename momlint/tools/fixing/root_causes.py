@@ -5,9 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.findings import Finding
 from momlint.lint import report_on
 from momlint.lint.causes.symptoms import FAULTS
-from momlint.lint.trials.comparison import key_of
+from momlint.lint.searches import has_root_causes
+from momlint.lint.trials.comparison import FindingKey, key_of
 from momlint.source.patching import Patches, Unpatchable
 from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, is_better
 from momlint.tools.fixing.deliveries import input_loses
@@ -19,27 +21,47 @@ if TYPE_CHECKING:
     from momlint.tools.fixing.checker import Snapshot
 
 
-def fix_root_causes(trials: FixTrials, state: Snapshot, declined: dict[tuple[object, ...], str]) -> Snapshot:
-    """Return the state after the advised edits. `declined` receives the reason for each one that is not made."""
-    if trials.safe or state.opened.deployment is not None or state.opened.joined:
+def is_searched(state: Snapshot) -> bool:
+    """Return whether the input is a topology file whose findings get root causes."""
+    return has_root_causes(state.opened) and not state.opened.joined
+
+
+def fix_root_causes(trials: FixTrials, state: Snapshot, declined: dict[FindingKey, str]) -> Snapshot:
+    """Return the state after the advised edits. `declined` receives the reason for each one that is not made.
+
+    Another fix must not silence the findings of such an edit, so they go into `trials.left_to_author`.
+    """
+    if trials.safe or not is_searched(state):
         return state
     options = replace(trials.checker.options, engine="graph", finds_root_causes=True, finds_corrections=False)
     for _ in range(MAX_PASSES):
+        trials.left_to_author.clear()
         if not any(finding.code in FAULTS for finding in state.findings):
             break
         findings = report_on(state.opened, options).findings
         for cause in dict.fromkeys(finding.root_cause for finding in findings):
-            if cause is None or not cause.edits:
+            if cause is None or not cause.instruction:
                 continue
             try:
                 state = _edited(trials, state, cause)
                 break  # The other causes are out of date now.
             except Unpatchable as reason:
-                first = next(finding for finding in findings if finding.root_cause == cause)
+                explained = [finding for finding in findings if finding.root_cause == cause]
+                first = explained[0]
                 declined[*key_of(first), first.stable_location[1].start.line] = f"{reason}: {cause.instruction}"
+                trials.left_to_author.update(key_of(finding) for finding in explained if _is_elsewhere(cause, finding))
         else:
             break
     return state
+
+
+def _is_elsewhere(cause: RootCause, finding: Finding) -> bool:
+    """Return whether the mistake may be at another line than the one that a finding's own fix would edit."""
+    if cause.line is not None:
+        return True
+    places = (finding, *finding.related) if finding.repair is None else (finding,)
+    own = {(place.file, place.span.start.line) for place in places}
+    return any((suspect.file, suspect.span.start.line) not in own for suspect in cause.suspects)
 
 
 def _edited(trials: FixTrials, state: Snapshot, cause: RootCause) -> Snapshot:

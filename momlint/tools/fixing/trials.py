@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.findings import Finding
+from momlint.lint.trials.comparison import FindingKey
 from momlint.model.topology.rewriting import Rewriting
 from momlint.readers.inputs.model import first_file
 from momlint.report.changes import describe_loss
@@ -46,6 +47,8 @@ class FixTrials:
         self.revealed: list[Finding] = []
         #: The destinations to which the last rejected edit would have broken a route.
         self.harmed: frozenset[str] = frozenset()
+        #: The findings whose likely mistake only the author can correct.
+        self.left_to_author: set[FindingKey] = set()
         self._rejection: str | None = None
 
     def rewriting(self, state: Snapshot, loaded: LoadedTopology) -> Rewriting:

@@ -154,13 +154,15 @@ def test_why_gives_the_same_line(capsys: pytest.CaptureFixture[str]) -> None:
     assert (line["file"], line["span"]["start"]["line"], line["reason"]) == located()
 
 
-def test_fix_raises_a_hop_limit_for_a_required_filter() -> None:
+def test_fix_names_a_hop_limit_of_a_topology_file_and_leaves_it() -> None:
     Path("topology.yaml").write_text(
         "momlint: 1\nbrokers: {a: , b: , c: }\nrouting: {protocol: relay, syntax: mqtt}\n"
         "links: [{from: a, to: b}, {from: b, to: c, max_hops: 1}]\n"
         'topics: {"plant/#": {publishers: [a], subscribers: [c]}}\n'
     )
-    assert b"max_hops: 2" in fixed().contents["topology.yaml"]
+    result = fixed()
+    assert not result.contents
+    assert any("change `max_hops` from `1` to `2`" in note for note in result.notes)
 
 
 @pytest.mark.parametrize(

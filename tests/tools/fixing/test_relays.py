@@ -165,10 +165,10 @@ subscriptions: [{at: d, filter: "x.y"}]
 """
 
 
-def test_limits_are_raised() -> None:
-    fixed, after = fix(CHAIN)
-    assert after == CHAIN.replace("max_hops: 1  # too few", "max_hops: 2  # too few")
-    assert [finding.code for finding in fixed.gone if finding.code != "MOM805"] == ["MOM803"]
+def test_a_limit_is_not_raised() -> None:
+    fixed, _ = fix(CHAIN)
+    assert not fixed.contents
+    assert any("change `max_hops` from `1` to `2` on line 8" in note for note in fixed.notes)
 
 
 MESH = """\
@@ -198,13 +198,9 @@ FILTERS = {
         'links:\n  - from: a\n    to: b\n    topics:\n      - filter: "plant/#"  # from the plant\n'
         "      - {filter: alarm/+}\n",
     ),
-    "deny filter": (
-        'links: [{from: a, to: b, topics: [{filter: "alarm/#", deny: true}, {filter: "#"}]}]\n',
-        'links: [{from: a, to: b, topics: [{filter: "#"}]}]\n',
-    ),
     "wrong direction": (
-        "links:\n  - {from: b, to: a, id: up}  # both, please\n",
-        "links:\n  - {between: [b, a], id: up}  # both, please\n",
+        "links:\n  - {from: b, to: a, id: up}  # upwards\n",
+        "links:\n  - {from: a, to: b, id: up}  # upwards\n",
     ),
     "shadowed filter": (
         'links: [{from: a, to: b, topics: [{filter: "#", add: all/}, {filter: "alarm/+"}]}]\n',

@@ -31,11 +31,10 @@ def fixed(run: Run, text: str) -> str:
 @pytest.mark.parametrize(
     ("text", "old", "new"),
     [
-        (PRICES + 'links: [[hq, hub], {from: hub, to: "shop-*", max_hops: 1}]', "max_hops: 1", "max_hops: 2"),
         (SALES + 'links: [{from: "shop-*", to: hub, topics: [alarm]}]', "[alarm]", "[alarm, {filter: sales/x}]"),
-        (SALES + 'links: [{from: hub, to: "shop-*"}]', 'from: hub, to: "shop-*"', 'between: [hub, "shop-*"]'),
+        (SALES + 'links: [{from: hub, to: "shop-*"}]', 'from: hub, to: "shop-*"', 'from: "shop-*", to: hub'),
     ],
-    ids=["hop limit", "filter", "direction"],
+    ids=["filter", "direction"],
 )
 def test_an_edit_that_all_matches_need_is_made_once(run: Run, text: str, old: str, new: str) -> None:
     assert fixed(run, SHOPS + text) == SHOPS + text.replace(old, new)

@@ -21,16 +21,27 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
     estate = symptoms.estate
     if Fault.LOSS in symptoms.faults or Fault.DELAY in symptoms.faults:
         for rated in _entries(symptoms, _possible_relays(symptoms)):
-            yield from rated.setting(Tier.OMISSION, rated.entry.node, "transit", "true", "it may relay messages")
+            # A broker that has no clients and relays nothing is without effect.
+            tier = Tier.CONCESSION.unless_odd(estate.with_clients.isdisjoint(rated.entry.members))
+            yield from rated.setting(tier, rated.entry.node, "transit", "true", "it may relay messages")
     if Fault.EXCESS in symptoms.faults or Fault.DELAY in symptoms.faults:
         passed = {head for _, head in symptoms.hops} & {tail for tail, _ in symptoms.hops}
-        # Where other brokers have the key, this one has probably lost it.
-        tier = Tier.GUESS if all(broker.transit for broker in estate.topology.brokers) else Tier.OMISSION
         for rated in _entries(symptoms, {broker: 1 + symptoms.weight(broker) for broker in passed}):
+            tier = _tier_without_transit(rated.entry, symptoms)
             yield from rated.setting(tier, rated.entry.node, "transit", "false", "it relays no messages")
     if Fault.EXCESS in symptoms.faults:
         for routing in written_values(estate.loaded, "routing"):
             yield from _guards(symptoms, routing)
+
+
+def _tier_without_transit(entry: WrittenNode, symptoms: Symptoms) -> Tier:
+    """Rate the addition of ``transit: false``. An entry has probably lost it if all others with clients have it."""
+    estate = symptoms.estate
+    if all(broker.transit for broker in estate.topology.brokers):
+        return Tier.GUESS
+    siblings = estate.with_clients.difference(entry.members)
+    is_only_relay = bool(siblings) and not any(estate.topology.brokers[number].transit for number in siblings)
+    return Tier.CONCESSION.unless_odd(is_only_relay and estate.with_clients.issuperset(entry.members))
 
 
 def _possible_relays(symptoms: Symptoms) -> dict[int, float]:
@@ -60,11 +71,12 @@ def _guards(symptoms: Symptoms, routing: WrittenNode) -> Iterator[Relaxation]:
     if topology.product is not None and routing.value("guard") is None:
         return  # The product decides.
     guard = routing.value("guard")
-    # Only split horizon gives `connection` a meaning.
-    is_intended = guard is not None or any(link.connection for link in topology.links)
+    # Without split horizon, `connection` has no effect.
+    has_connections = any(link.connection for link in topology.links)
+    is_intended = guard is not None or has_connections
     rated = Rated(symptoms.estate.files, routing, 4.0 if is_intended else 2.0)
     for key, value in (("split_horizon", "connection"), ("visited", "broker")):
-        tier = Tier.OMISSION if key == "split_horizon" and is_intended else Tier.GUESS
+        tier = Tier.CONCESSION.unless_odd(has_connections) if key == "split_horizon" and is_intended else Tier.GUESS
         if guard is None:
             yield from rated.setting(tier, routing.node, "guard", f"{{{key}: {value}}}", _HAS_GUARD)
         else:

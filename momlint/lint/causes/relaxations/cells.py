@@ -51,7 +51,7 @@ def missed_cells(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Re
         if meant is not None and symptoms.estate.files.text_at(finding.file, finding.span) == fields["cell"]:
             edits = (TextEdit(finding.file, finding.span, meant),)
             instruction = f"change `{fields['cell']}` to `{meant}`"
-            yield Relaxation(Tier.SLIP, _MISSED_RATING, finding.file, finding.span, edits, instruction)
+            yield Relaxation(Tier.TYPO, _MISSED_RATING, finding.file, finding.span, edits, instruction)
 
 
 def _other_values(symptoms: Symptoms, table: Table, row: int, column: int, weight: float) -> Iterator[Relaxation]:
@@ -61,8 +61,8 @@ def _other_values(symptoms: Symptoms, table: Table, row: int, column: int, weigh
     is_identifier = len({other[column] for other in table.rows}) == len(table.rows) > _MAX_VALUES + 1
     if not is_own_cell or is_identifier:
         return
-    # An empty cell, or one that repeats its neighbour, is more suspect than the others.
-    tier = Tier.SLIP if not cells[column] or cells.count(cells[column]) > 1 else Tier.OMISSION
+    # An empty cell, or one that repeats its neighbour, makes no link of its own.
+    tier = Tier.SLIP if not cells[column] or cells.count(cells[column]) > 1 else Tier.CONCESSION
     values = dict.fromkeys(str(other[column]) for other in table.rows if other[column] not in ("", *cells))
     for value in list(values)[:_MAX_VALUES]:
         instruction = f"give this row another `{table.headings[column]}`, such as `{value}`"

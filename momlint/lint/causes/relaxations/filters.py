@@ -46,10 +46,10 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
     for rating, entry in symptoms.near_links:
         rated = Rated(estate.files, entry, rating)
         if lost:
-            yield from _wider(rated, lost, levels)
+            yield from _wider(rated, lost, levels, symptoms)
             yield from _prefixes(rated, lost, levels)
         if Fault.EXCESS in symptoms.faults:
-            yield from _narrower(rated, _carried_topics(symptoms, entry), levels)
+            yield from _narrower(rated, levels, symptoms)
 
 
 class _Levels:
@@ -98,7 +98,7 @@ def _lost_topics(symptoms: Symptoms) -> list[_Wanted]:
     return lost[:_MAX_TOPICS] or [_Wanted(name, name) for name in names[:1]]
 
 
-def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Relaxation]:
+def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:
     listed, filters = rated.entry.value("topics"), filters_in(rated.entry)
     if not isinstance(listed, SequenceNode) or not filters:
         return
@@ -108,24 +108,58 @@ def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[R
         # Of two filters that start like the topic, the shorter has probably lost its end.
         closest = max(filters, key=lambda each: (len(levels.shared(each.text.text, topic)), -len(each.text.text)))
         if shared := levels.shared(closest.text.text, topic):
+            is_odd = _serves_no_requirement(closest.text, rated, symptoms)
             for wider in dict.fromkeys((topic, levels.below(shared))):
                 if wider != closest.text.text:
-                    yield rated.raised(1).replacing(Tier.OMISSION, closest.text.span, as_yaml(wider))
+                    proviso = "" if wider == topic else _may_pass(wider)
+                    tier = (Tier.CONCESSION if proviso else Tier.ADDITION).unless_odd(is_odd)
+                    yield rated.raised(1).replacing(tier, closest.text, as_yaml(wider), proviso)
+        span = listed.span if listed.start_line == listed.end_line else filters[-1].item.span
         for added in dict.fromkeys((topic, levels.family(topic))):
-            edits = rated.files.with_item(rated.entry.file, listed, as_yaml(added))
-            span = listed.span if listed.start_line == listed.end_line else filters[-1].item.span
-            yield from rated.editing(Tier.OMISSION, span, edits, f"add the filter `{added}`")
+            adding = rated.appending(Tier.ADDITION, span, listed, as_yaml(added), f"add the filter `{added}`")
+            yield adding if added == topic else adding._replace(tier=Tier.CONCESSION, proviso=_may_pass(added))
     if not any(isinstance(each.item, MappingNode) and len(each.item.entries) > 1 for each in filters):
         yield from rated.removing(Tier.GUESS, rated.entry.node, "topics")
 
 
+def _may_pass(wide_filter: str) -> str:
+    return f"the link may pass all of `{wide_filter}`"
+
+
+def _serves_no_requirement(link_filter: ScalarNode, rated: Rated, symptoms: Symptoms) -> bool:
+    """Return whether a filter is without effect: it forwards nothing, or no required topic passes it as a whole."""
+    if (rated.entry.file, link_filter.span.start.line) in symptoms.unused:
+        return True
+    topology = symptoms.estate.topology
+    names = {name for topic in topology.topics for name in (topic.filter, topic.arrives_as) if name}
+    names.update(interest.filter for interest in topology.subscriptions or ())
+    separator = SEPARATORS[topology.syntax]
+    written = link_filter.text.split(separator)
+    return not any(_covers(written, name.split(separator), _REST[topology.syntax]) for name in names)
+
+
+def _covers(link_filter: Sequence[str], topic: Sequence[str], rest: str) -> bool:
+    """Return whether the levels of a filter may match all of a topic. A level with a variable may match any."""
+    for position, level in enumerate(link_filter):
+        if level == rest:
+            return True
+        if position == len(topic) or topic[position] == rest:
+            return False
+        if level != topic[position] and set(level).isdisjoint("*+{"):
+            return False
+    return len(link_filter) == len(topic)
+
+
 def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterator[Relaxation]:
-    """Yield the prefix that turns a lost topic into its name on arrival, or that another filter of the link has."""
+    """Yield the prefix that turns a lost topic into its name on arrival, or that another filter of the link has.
+
+    A requirement states that name, so a filter that gives the topic another one contradicts it.
+    """
     filters = filters_in(rated.entry)[:_MAX_FILTERS]
     for topic, arrival in lost:
         if not filters and topic != arrival and arrival.endswith(topic):
             renaming = f"[{{filter: {as_yaml(topic)}, add: {as_yaml(arrival.removesuffix(topic))}}}]"
-            yield from rated.setting(Tier.OMISSION, rated.entry.node, "topics", renaming)
+            yield from rated.setting(Tier.ODD, rated.entry.node, "topics", renaming)
         for each in filters:
             if not levels.shared(each.text.text, topic) and each.text.text != levels.rest:
                 continue
@@ -136,7 +170,7 @@ def _prefixes(rated: Rated, lost: Sequence[_Wanted], levels: _Levels) -> Iterato
                 for prefix in dict.fromkeys(prefixes):
                     yield from _with_prefix(rated, each, key, prefix)
                 if topic == arrival:
-                    yield from rated.removing(Tier.OMISSION, each.item, key)
+                    yield from rated.removing(Tier.CONCESSION, each.item, key)
 
 
 def _prefix(link_filter: _Filter, key: str) -> list[str]:
@@ -147,9 +181,9 @@ def _prefix(link_filter: _Filter, key: str) -> list[str]:
 def _with_prefix(rated: Rated, link_filter: _Filter, key: str, prefix: str) -> Iterator[Relaxation]:
     if not isinstance(link_filter.item, MappingNode):
         mapping = f"{{filter: {as_yaml(link_filter.text.text)}, {key}: {as_yaml(prefix)}}}"
-        yield rated.replacing(Tier.OMISSION, link_filter.item.span, mapping)
+        yield rated.replacing(Tier.ODD, link_filter.item, mapping)
     elif _prefix(link_filter, key) != [prefix]:
-        yield from rated.setting(Tier.SLIP, link_filter.item, key, as_yaml(prefix))
+        yield from rated.setting(Tier.ODD, link_filter.item, key, as_yaml(prefix))
 
 
 def _carried_topics(symptoms: Symptoms, link_entry: WrittenNode) -> list[str]:
@@ -176,18 +210,25 @@ def _carried_topics(symptoms: Symptoms, link_entry: WrittenNode) -> list[str]:
     return list(dict.fromkeys(carried))
 
 
-def _narrower(rated: Rated, carried: Sequence[str], levels: _Levels) -> Iterator[Relaxation]:
-    filters = filters_in(rated.entry)
+def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:
+    filters, carried = filters_in(rated.entry), _carried_topics(symptoms, rated.entry)
+    # An entry that passes every topic is unlike its siblings if each of them has narrower filters.
+    others = [filters_in(other) for other in symptoms.estate.links if other is not rated.entry]
+    are_others_narrow = bool(others) and all(
+        listed and all(each.text.text != levels.rest for each in listed) for listed in others
+    )
     if not filters and carried and len(carried) <= _MAX_FILTERS:
         narrow = "[" + ", ".join(map(as_yaml, carried)) + "]"
-        yield from rated.raised(-1).setting(Tier.OMISSION, rated.entry.node, "topics", narrow)
+        tier = Tier.CONCESSION.unless_odd(are_others_narrow)
+        yield from rated.raised(-1).setting(tier, rated.entry.node, "topics", narrow)
     written = {each.text.text for each in filters}
     for each in filters[:_MAX_FILTERS]:
         start = each.text.text.removesuffix(levels.rest)
         if start == each.text.text:
             continue
+        tier = Tier.CONCESSION.unless_odd(are_others_narrow and not start)
         within = [topic for topic in carried if topic.startswith(start) and topic not in written]
         for topic in within[:_MAX_TOPICS]:
             for narrower in dict.fromkeys((topic, levels.family(topic))):
                 if narrower.startswith(start) and narrower not in written:
-                    yield rated.raised(1).replacing(Tier.OMISSION, each.text.span, as_yaml(narrower))
+                    yield rated.raised(1).replacing(tier, each.text, as_yaml(narrower))

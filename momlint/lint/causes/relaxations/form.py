@@ -7,9 +7,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.findings import Span
-from momlint.findings.root_causes import TextEdit
-from momlint.lint.causes.editing import Edits, Files
-from momlint.source.nodes import MappingNode, Node
+from momlint.lint.causes.editing import Act, DataEdit, Edits, Files, Path, in_flow
+from momlint.source.nodes import MappingNode, Node, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.lint.near_misses import NearMiss
@@ -17,16 +16,34 @@ if TYPE_CHECKING:
 
 
 class Tier(enum.IntEnum):
-    """How likely it is that the author meant the text after an edit. The search tries the tiers in this order."""
+    """How likely it is that the author meant the text after an edit. The search tries the tiers in this order.
+
+    Many edits of sound lines remove a finding too. So only a line that something marks as odd is called a cause.
+    """
 
     #: The base revision has that text.
     RESTORED = 0
-    #: A typing error, or two swapped ends.
-    SLIP = 1
-    #: A forgotten key or broker, or a selector or filter of the wrong width.
-    OMISSION = 2
-    #: The edit gives up a link, a filter or a latency. It shows what the findings have in common, but accuses no line.
-    GUESS = 3
+    #: A word is one slip from a word in use.
+    TYPO = 1
+    #: A line has no effect, such as a link in the wrong direction, or a finding names it.
+    SLIP = 2
+    #: An entry is unlike its siblings.
+    ODD = 3
+    #: Nothing marks the line, but the edit adds only what a requirement needs.
+    ADDITION = 4
+    #: The edit undoes a deliberate statement, or passes topics that nobody requires.
+    CONCESSION = 5
+    #: The edit gives up a link or all its filters. It only shows what the findings have in common.
+    GUESS = 6
+
+    @property
+    def accuses(self) -> bool:
+        """Return whether something marks the line as odd."""
+        return self <= Tier.ODD
+
+    def unless_odd(self, is_odd: bool) -> Tier:
+        """Return `ODD` for a line that is unlike its siblings, and this tier for any other."""
+        return Tier.ODD if is_odd else self
 
 
 class Relaxation(NamedTuple):
@@ -52,6 +69,11 @@ class Relaxation(NamedTuple):
         """Return the file and line that the relaxation blames."""
         return self.file, self.span.start.line
 
+    @property
+    def is_shared(self) -> bool:
+        """Return whether it edits an anchor for all its uses."""
+        return any(isinstance(edit, DataEdit) and edit.is_shared for edit in self.edits)
+
 
 class Rated(NamedTuple):
     """Builds the relaxations of a written `entry`, which all have its `rating`."""
@@ -64,32 +86,39 @@ class Rated(NamedTuple):
         """Return a builder with a higher rating, or with a lower one if `bonus` is negative."""
         return self._replace(rating=self.rating + bonus)
 
-    def replacing(self, tier: Tier, span: Span, new: str, proviso: str = "") -> Relaxation:
-        """Replace the text at a span."""
-        file = self.entry.file
-        instruction = f"change `{self.files.text_at(file, span)}` to `{new}`"
-        return Relaxation(tier, self.rating, file, span, (TextEdit(file, span, new),), instruction, proviso)
+    def edit(self, act: Act, node: Node, text: str = "", key: str | None = None) -> DataEdit:
+        """Return the edit of a value in the entry, or of one of its keys."""
+        path = self._path_of(node)
+        return DataEdit(self.entry.file, act, path if key is None else (*path, key), text)
 
-    def editing(
-        self, tier: Tier, span: Span, edits: Edits, instruction: str, proviso: str = ""
-    ) -> Iterator[Relaxation]:
-        """Make some edits, if the layout of the entry allows them."""
-        if edits:
-            yield Relaxation(tier, self.rating, self.entry.file, span, edits, instruction, proviso)
+    def _path_of(self, node: Node) -> Path:
+        start = self.entry.path
+        return next(path for path in self.files.paths_of(node) if path[: len(start)] == start)
+
+    def editing(self, tier: Tier, span: Span, edits: Edits, instruction: str, proviso: str = "") -> Relaxation:
+        """Make some edits, and blame the text at a span."""
+        return Relaxation(tier, self.rating, self.entry.file, span, edits, instruction, proviso)
+
+    def replacing(self, tier: Tier, node: Node, new: str, proviso: str = "") -> Relaxation:
+        """Replace a value."""
+        instruction = f"change `{in_flow(node)}` to `{new}`"
+        return self.editing(tier, node.span, (self.edit(Act.PUT, node, new),), instruction, proviso)
+
+    def appending(self, tier: Tier, span: Span, node: SequenceNode, item: str, instruction: str) -> Relaxation:
+        """Append an item to a list."""
+        return self.editing(tier, span, (self.edit(Act.APPEND, node, item),), instruction)
 
     def setting(self, tier: Tier, node: Node, key: str, value: str, proviso: str = "") -> Iterator[Relaxation]:
         """Give a key of a mapping a value, unless it has that one."""
         present = node.get(key) if isinstance(node, MappingNode) else None
-        edits = self.files.with_key(self.entry.file, node, key, value)
+        edits = (self.edit(Act.PUT, node, value, key),)
         if present is None:
             span = self.entry.key.span if self.entry.key is not None and node is self.entry.node else node.span
-            yield from self.editing(tier, span, edits, f"add `{key}: {value}`", proviso)
-        elif (written := self.files.text_at(self.entry.file, present.value.span)) != value:
-            instruction = f"change `{key}` from `{written}` to `{value}`"
-            yield from self.editing(tier, present.span, edits, instruction, proviso)
+            yield self.editing(tier, span, edits, f"add `{key}: {value}`", proviso)
+        elif (written := in_flow(present.value)).strip('"') != value.strip('"'):
+            yield self.editing(tier, present.span, edits, f"change `{key}` from `{written}` to `{value}`", proviso)
 
     def removing(self, tier: Tier, node: Node, key: str, proviso: str = "") -> Iterator[Relaxation]:
-        """Remove a key from a mapping that has it."""
-        if isinstance(node, MappingNode) and (present := node.get(key)) is not None:
-            edits = self.files.without_key(self.entry.file, node, key)
-            yield from self.editing(tier, present.span, edits, f"remove `{key}`", proviso)
+        """Remove a key from a mapping that has it, and has others."""
+        if isinstance(node, MappingNode) and len(node.entries) > 1 and (present := node.get(key)) is not None:
+            yield self.editing(tier, present.span, (self.edit(Act.REMOVE, node, key=key),), f"remove `{key}`", proviso)

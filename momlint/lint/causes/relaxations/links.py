@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.name_patterns import NamePattern
 from momlint.findings import Span
-from momlint.findings.root_causes import TextEdit
-from momlint.lint.causes.editing import as_yaml, scalars_in
+from momlint.lint.causes.editing import Act, Edits, as_yaml, in_flow, scalars_in
 from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.relaxations.slots import Slots
 from momlint.lint.causes.symptoms import Fault
@@ -55,59 +55,83 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
         if estate.is_bridged and Fault.EXCESS in faults:
             if estate.topology.may_lose_brokers:
                 yield from _as_standbys(rated)
-            # Where other links have the key, this one has probably lost it.
             is_usual = entry.value("deduplicated") or any(link.deduplicated for link in estate.topology.links)
-            tier = Tier.OMISSION if is_usual else Tier.GUESS
+            tier = Tier.CONCESSION if is_usual else Tier.GUESS
+            tier = tier.unless_odd(_is_usual(entry, symptoms, "deduplicated", "true"))
             if is_usual or estate.topology.tolerate is not None:
                 yield from rated.setting(tier, entry.node, "deduplicated", "true", _DEDUPLICATES)
 
 
+def _is_usual(entry: WrittenNode, symptoms: Symptoms, key: str, value: str | None) -> bool:
+    """Return whether at least two other entries of ``links`` have a value, and more than have that of this entry."""
+    values = Counter(_written(other, key) for other in symptoms.estate.links if other is not entry)
+    return values[value] >= max(2, 2 * values[_written(entry, key)] + 1)
+
+
+def _written(entry: WrittenNode, key: str) -> str | None:
+    value = entry.value(key)
+    if isinstance(value, ScalarNode):
+        return value.text if value.text.isdecimal() else as_yaml(value.text)
+    return None if value is None else in_flow(value)
+
+
 def _directions(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
-    files, file, node = rated.files, rated.entry.file, rated.entry.node
+    node = rated.entry.node
     tail, head = ends_of(rated.entry)
-    if tail.start_line != tail.end_line or head.start_line != head.end_line:
-        return
-    first, second = files.text_at(file, tail.span), files.text_at(file, head.span)
+    first, second = in_flow(tail), in_flow(head)
+    # The link works as well or better in reverse, so its present direction has no effect.
+    swap = rated.edit(Act.PUT, tail, second), rated.edit(Act.PUT, head, first)
     source = node.get("from") if isinstance(node, MappingNode) else None
     kind = rated.entry.value("kind")
     if isinstance(kind, ScalarNode) and kind.text in LINK_KINDS and LINK_KINDS[kind.text].is_two_way:
         if kind.text == "leaf":
-            swap = TextEdit(file, tail.span, second), TextEdit(file, head.span, first)
-            instruction = f"swap the ends, so that `{second}` dials `{first}`"
-            yield from rated.editing(Tier.SLIP, node.span, swap, instruction)
+            yield rated.editing(Tier.SLIP, node.span, swap, f"swap the ends, so that `{second}` dials `{first}`")
     elif source is not None:
         span = Span(source.span.start, head.span.end) if source.key.start_line == head.start_line else source.span
         span = span if span.start < span.end else source.span
         if symptoms.estate.is_bridged and Fault.LOSS in symptoms.faults:
-            swap = TextEdit(file, tail.span, second), TextEdit(file, head.span, first)
-            for swapping in rated.editing(Tier.SLIP, span, swap, "swap `from` and `to`"):
-                yield swapping._replace(correction=_swapped_names(file, tail, head))
-        if Fault.EXCESS not in symptoms.faults and (removal := files.without_key(file, node, "to")):
-            between = f"between: [{_in_brackets(tail, first)}, {_in_brackets(head, second)}]"
-            tier = Tier.OMISSION if symptoms.estate.is_bridged else Tier.SLIP
-            edits = (TextEdit(file, source.span, between), *removal)
-            yield from rated.editing(tier, span, edits, f"make the link two-way, with `{between}`")
+            swapping = rated.editing(Tier.SLIP, span, swap, "swap `from` and `to`")
+            yield swapping._replace(correction=_swapped_names(rated.entry.file, tail, head))
+        if Fault.EXCESS not in symptoms.faults:
+            between = f"between: [{first}, {second}]"
+            edits = rated.edit(Act.REKEY, node, between, "from"), rated.edit(Act.REMOVE, node, key="to")
+            tier = Tier.CONCESSION.unless_odd(_is_lone_one_way(rated.entry, symptoms))
+            yield rated.editing(tier, span, edits, f"make the link two-way, with `{between}`")
     elif Fault.EXCESS in symptoms.faults and isinstance(node, MappingNode) and (ends := node.get("between")):
-        separator = (
-            ", " if files.text_at(file, node.span).startswith("{") else files.line_break(file) + " " * node.start_column
-        )
+        tier = Tier.CONCESSION.unless_odd(_is_usual(rated.entry, symptoms, "between", None))
         for start, end in ((first, second), (second, first)):
-            edit = TextEdit(file, ends.span, f"from: {start}{separator}to: {end}")
+            edit = rated.edit(Act.REKEY, node, f"from: {start}\nto: {end}", "between")
             instruction = f"make the link one-way, with `from: {start}` and `to: {end}`"
-            yield from rated.editing(Tier.OMISSION, ends.span, (edit,), instruction)
+            yield rated.editing(tier, ends.span, (edit,), instruction)
+
+
+def _is_lone_one_way(entry: WrittenNode, symptoms: Symptoms) -> bool:
+    """Return whether a one-way entry is unlike the two-way links around it, and a lost message would have to cross it.
+
+    In a bridged topology, a two-way link would pass its topics in both directions, so it is never the evident repair.
+    """
+    estate = symptoms.estate
+    others = [other for other in estate.links if other is not entry]
+    one_way = sum(other.value("from") is not None for other in others)
+    if estate.is_bridged or 2 * one_way > len(others):
+        return False
+    return any(symptoms.nearness(number) >= 1 for number in entry.members)
 
 
 def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
     """Give a Kafka link the other way to name topics, and make a NATS leaf connection a gateway."""
-    node, kind = rated.entry.node, rated.entry.value("kind")
-    written = kind.text if isinstance(kind, ScalarNode) else None
+    node, written = rated.entry.node, _written(rated.entry, "kind")
+
+    def tier(kind: str | None) -> Tier:
+        return Tier.CONCESSION.unless_odd(_is_usual(rated.entry, symptoms, "kind", kind))
+
     if written == "identity":
-        yield from rated.removing(Tier.OMISSION, node, "kind", "a copy may have the name of its source as a prefix")
+        yield from rated.removing(tier(None), node, "kind", "a copy may have the name of its source as a prefix")
     elif written == "leaf" and Fault.EXCESS in symptoms.faults:
-        yield from rated.setting(Tier.OMISSION, node, "kind", "gateway", "the ends are clusters of one supercluster")
+        yield from rated.setting(tier("gateway"), node, "kind", "gateway", "the ends are clusters of one supercluster")
     elif symptoms.estate.topology.product == "kafka" and Fault.LOSS in symptoms.faults:
         proviso = "MirrorMaker keeps the topic names (otherwise the requirement needs `arrives_as`)"
-        yield from rated.setting(Tier.OMISSION, node, "kind", "identity", proviso)
+        yield from rated.setting(tier("identity"), node, "kind", "identity", proviso)
 
 
 def _swapped_names(file: str, tail: Node, head: Node) -> NearMiss | None:
@@ -118,10 +142,6 @@ def _swapped_names(file: str, tail: Node, head: Node) -> NearMiss | None:
     return NearMiss("direction", file, tuple(replacements))
 
 
-def _in_brackets(end: Node, written: str) -> str:
-    return as_yaml(end.text) if isinstance(end, ScalarNode) and end.plain else written
-
-
 def _hop_limits(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
     for key in ("max_hops", "demand_hops"):
         limit = rated.entry.value(key)
@@ -129,7 +149,7 @@ def _hop_limits(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
             hops = int(limit.text)
             others = [hops + 1, 2 * hops + 1] if Fault.LOSS in symptoms.faults else [hops - 1]
             for other in filter(None, others):
-                yield from rated.setting(Tier.OMISSION, rated.entry.node, key, str(other))
+                yield from rated.setting(Tier.CONCESSION, rated.entry.node, key, str(other))
 
 
 def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
@@ -145,13 +165,12 @@ def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
         if any(pattern.match(name) is not None for name in failed):
             for siblings in Slots(estate).sibling_patterns(end.text):
                 standbys = f"{{{as_yaml(end.text)}: [{as_yaml(siblings)}]}}"
-                yield from rated.raised(2).setting(Tier.OMISSION, rated.entry.node, "alternatives", standbys)
+                yield from rated.raised(2).setting(Tier.ADDITION, rated.entry.node, "alternatives", standbys)
 
 
 def _as_standbys(rated: Rated) -> Iterator[Relaxation]:
     """Link only the first broker of a list, and let the link move to the others if that one fails."""
-    files, file, node = rated.files, rated.entry.file, rated.entry.node
-    ends = ends_of(rated.entry)
+    node, ends = rated.entry.node, ends_of(rated.entry)
     for end in ends:
         names = [as_yaml(name.text) for name in scalars_in(end) if "*" not in name.text]
         if (
@@ -161,12 +180,12 @@ def _as_standbys(rated: Rated) -> Iterator[Relaxation]:
         ):
             continue
         standbys = f"{{{names[0]}: [{', '.join(names[1:])}]}}"
-        edits = (TextEdit(file, end.span, names[0]), *files.with_key(file, node, "alternatives", standbys))
+        edits: Edits = rated.edit(Act.PUT, end, names[0]), rated.edit(Act.PUT, node, standbys, "alternatives")
         if isinstance(node, SequenceNode):
-            between = ", ".join(names[0] if other is end else files.text_at(file, other.span) for other in ends)
-            edits = (TextEdit(file, node.span, f"{{between: [{between}], alternatives: {standbys}}}"),)
+            between = ", ".join(names[0] if other is end else in_flow(other) for other in ends)
+            edits = (rated.edit(Act.PUT, node, f"{{between: [{between}], alternatives: {standbys}}}"),)
         instruction = f"link only `{names[0]}`, and add `alternatives: {standbys}`"
-        yield from rated.editing(Tier.OMISSION, end.span, edits, instruction, "one connection at a time is enough")
+        yield rated.editing(Tier.CONCESSION, end.span, edits, instruction, "one connection at a time is enough")
 
 
 def _keys_of_similar_entries(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
@@ -181,13 +200,15 @@ def _keys_of_similar_entries(rated: Rated, symptoms: Symptoms) -> Iterator[Relax
         shared = len(own_ends & _end_texts(other))
         for fault, keys in _SHARED_KEYS.items():
             for key in keys:
-                value = other.value(key)
-                if fault not in symptoms.faults or not shared or value is None or value.start_line != value.end_line:
+                written = _written(other, key)
+                if fault not in symptoms.faults or not shared or written is None:
                     continue
-                if key in ("alternatives", "connection") and _end_texts(other) != own_ends:
+                has_same_ends = _end_texts(other) == own_ends
+                if key in ("alternatives", "connection") and not has_same_ends:
                     continue
-                written = rated.files.text_at(other.file, value.span)
-                yield from rated.raised(shared / 2).setting(Tier.OMISSION, rated.entry.node, key, written)
+                is_odd = has_same_ends or _is_usual(rated.entry, symptoms, key, written)
+                tier = Tier.CONCESSION.unless_odd(is_odd)
+                yield from rated.raised(shared / 2).setting(tier, rated.entry.node, key, written)
 
 
 def _end_texts(entry: WrittenNode) -> set[str]:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from typing import TYPE_CHECKING, Final
 
 from momlint.findings import Place
 from momlint.findings.root_causes import TextEdit
+from momlint.lint.causes.editing import Act, DataEdit
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.symptoms import Fault
 from momlint.model.topology.written_nodes import value_place
@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 
 _NUMBER: Final = re.compile(r"\d+(?:[.,]\d+)?")
 _MAX_VALUES: Final = 4
-_FAR_ABOVE: Final = 3
+#: A number is unlike the others if it has this multiple of the largest, and like them up to the second multiple.
+_FAR_ABOVE, _NEAR = 3, 2
 _IS_WRONG: Final = "the number is a mistake"
 
 
@@ -36,32 +37,40 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
     for number in symptoms.focus:
         broker = estate.topology.brokers[number]
         latencies.append((broker.processing_ms, broker.place, "processing_ms"))
-    budgets = [float(str(sample.data["allowed_ms"])) for sample in symptoms.samples if "allowed_ms" in sample.data]
-    # A latency looks like a slip if it uses up a budget alone, or is far above all others.
-    distinct = sorted({link.latency_ms for link in estate.topology.links}, reverse=True)
-    outlier = min([*budgets[:1], *(_FAR_ABOVE * second for second in distinct[1:2] if second)], default=math.inf)
-    if budgets:
-        yield from _smaller(estate, latencies, outlier)
+    links = estate.topology.links
+    if any("allowed_ms" in sample.data for sample in symptoms.samples):
+        usual = {link.latency_ms for link in links} | {broker.processing_ms for broker in estate.topology.brokers}
+        yield from _smaller(estate, latencies, usual - {0})
     if not (estate.is_bridged or estate.topology.routes_by_latency):
-        yield from _smaller(estate, costs, math.inf)
+        yield from _smaller(estate, costs, {link.cost for link in links})
 
 
-def _smaller(estate: Estate, values: list[tuple[float, Place, str]], outlier: float) -> Iterator[Relaxation]:
+def _smaller(estate: Estate, values: list[tuple[float, Place, str]], usual: Set[float]) -> Iterator[Relaxation]:
     """Yield the edits of the values with the largest shares. Each value is a share, an entry and its key."""
     values.sort(key=lambda value: -value[0])
     seen = set()
     for share, entry, key in values:
-        file, span, _ = estate.loaded.locate(value_place(entry, key))
-        written = estate.files.text_at(file, span)
+        place = value_place(entry, key)
+        file, span, _ = estate.loaded.locate(place)
+        written = estate.files.text_at(file, span).strip("\"' ")
         if not share or (file, span) in seen or not _NUMBER.fullmatch(written):
             continue
         seen.add((file, span))
         number = float(written.replace(",", "."))
-        tier = Tier.SLIP if number >= outlier else Tier.OMISSION
         for divisor in (10, 100):
             smaller = f"{number / divisor:g}"
-            instruction = f"change `{written}` to `{smaller}`"
+            edit: DataEdit | TextEdit = TextEdit(file, span, smaller)
+            if estate.loaded.origins.cell_of(place) is None:
+                edit = DataEdit(file, Act.PUT, estate.loaded.origins.written(place).path, smaller)
+            tier = Tier.CONCESSION.unless_odd(_is_outlier(number, divisor, usual - {number}))
             rating = 2.5 * share / values[0][0] - divisor / 1000
-            yield Relaxation(tier, rating, file, span, (TextEdit(file, span, smaller),), instruction, _IS_WRONG)
+            yield Relaxation(tier, rating, file, span, (edit,), f"change `{written}` to `{smaller}`", _IS_WRONG)
         if len(seen) == _MAX_VALUES:
             return
+
+
+def _is_outlier(number: float, divisor: int, others: Set[float]) -> bool:
+    """Return whether a number is far above all the others, and would be among them with fewer digits."""
+    if len(others) < 2:
+        return False
+    return number >= _FAR_ABOVE * max(others) and min(others) / _FAR_ABOVE <= number / divisor <= _NEAR * max(others)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.name_patterns import VARIABLE
-from momlint.lint.causes.editing import as_yaml, scalars_in
+from momlint.lint.causes.editing import Act, as_yaml, in_flow, scalars_in
 from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.relaxations.links import ends_of
 from momlint.lint.causes.relaxations.slots import Slot, Slots
@@ -61,8 +62,8 @@ class _Variants:
     def of(self, rated: Rated, selectors: Node, *, are_targets: bool = False) -> Iterator[Relaxation]:
         """Yield the variants of a selector, or of a list of them."""
         if isinstance(selectors, SequenceNode) and rated.rating:
-            yield from self._of_list(rated, selectors)
-        written = rated.files.text_at(rated.entry.file, rated.entry.node.span)
+            yield from self._of_list(rated, selectors, are_targets=are_targets)
+        written = in_flow(rated.entry.node)
         variables = list(dict.fromkeys(match[0] for match in VARIABLE.finditer(written)))
         for row in rated.entry.rows[:1]:
             variables += [f"{{{heading}}}" for heading in row.entry.table.headings if f"{{{heading}}}" not in variables]
@@ -72,9 +73,11 @@ class _Variants:
                     is_any_broker = not any(map(str.isalnum, slot.filled(text)))
                     if (rated.rating or bonus > 0) and not is_any_broker:
                         # A standby is no link, so another one gives nothing up.
-                        own_tier = Tier.OMISSION if are_targets else tier
+                        own_tier = min(tier, Tier.ADDITION) if are_targets else tier
+                        if are_targets and self._is_idle_standby(rated, selectors, selector):
+                            own_tier = Tier.SLIP
                         adjusted = rated.raised(bonus - position / 10)
-                        yield adjusted.replacing(own_tier, selector.span, as_yaml(slot.filled(text)))
+                        yield adjusted.replacing(own_tier, selector, as_yaml(slot.filled(text)))
 
     def _in_slot(
         self, rated: Rated, selector: ScalarNode, slot: Slot, variables: list[str]
@@ -92,17 +95,42 @@ class _Variants:
         if slot.is_literal or (slot.text == "*" and (self._narrows or is_suspicious or Fault.DELAY in symptoms.faults)):
             for variable in variables:
                 if variable not in selector.text and self._may_bind(rated, variable, values):
-                    yield (Tier.SLIP if is_suspicious else Tier.OMISSION), variable, bonus + is_suspicious
+                    # The entry has the variable, and only this selector ignores it.
+                    yield (Tier.SLIP if is_suspicious else Tier.ODD), variable, bonus + is_suspicious
         is_family = slot.is_declared or len(values) <= _MAX_SIBLINGS
         most_links = max(_MAX_LINKS, 4 * len(symptoms.estate.topology.links))
         # In place of a variable, a wildcard would join brokers that the author has kept apart.
         if self._widens and slot.is_literal and is_family and len(rated.entry.members) * len(values) <= most_links:
-            yield Tier.OMISSION, "*", bonus
+            yield Tier.ADDITION.unless_odd(self._is_only_one_named(rated, slot)), "*", bonus
         if slot.text == "*" and self._narrows:
-            yield from ((Tier.OMISSION, value, -0.5) for value in sorted(values)[:_MAX_VALUES])
+            tier = Tier.CONCESSION.unless_odd(is_suspicious)
+            yield from ((tier, value, -0.5) for value in sorted(values)[:_MAX_VALUES])
         if slot.is_literal and rated.rating and (is_suspicious or symptoms.faults != {Fault.DELAY}):
             for value in others[: _MAX_VALUES * (2 if is_suspicious else 1)]:
                 yield (Tier.SLIP if is_suspicious else Tier.GUESS), value, 2.0 * (value in reaches)
+
+    def _is_only_one_named(self, rated: Rated, slot: Slot) -> bool:
+        """Return whether a selector picks one of some siblings, which the other links never tell apart.
+
+        A file that has an entry for each sibling more probably lacks one. A link among the siblings does not count.
+        """
+        if rated.entry.value("alternatives") is not None:
+            return False
+        values = self._slots.values(slot)
+        sibling = re.compile(re.escape(slot.before) + f"(?:{'|'.join(map(re.escape, values))})" + re.escape(slot.after))
+        for entry in self._symptoms.estate.links:
+            named = [any(sibling.fullmatch(name.text) for name in scalars_in(end)) for end in ends_of(entry)]
+            if entry is not rated.entry and named.count(True) == 1:
+                return False
+        return True
+
+    def _is_idle_standby(self, rated: Rated, targets: Node, selector: ScalarNode) -> bool:
+        """Return whether a standby has no effect, because it is the broker that fails, or its list repeats it."""
+        standbys = rated.entry.value("alternatives") or rated.entry.node
+        assert isinstance(standbys, MappingNode)
+        names = [key.text for key, value in standbys.pairs() if value is targets and "*" not in key.text]
+        names += [other.text for other in scalars_in(targets) if other is not selector]
+        return selector.text in names
 
     def _may_bind(self, rated: Rated, variable: str, values: dict[str, list[int]]) -> bool:
         """Return whether a variable of the entry has a value that brokers have in a slot."""
@@ -117,17 +145,20 @@ class _Variants:
                 return value in values
         return True
 
-    def _of_list(self, rated: Rated, selectors: SequenceNode) -> Iterator[Relaxation]:
-        file, listed = rated.entry.file, list(scalars_in(selectors))
+    def _of_list(self, rated: Rated, selectors: SequenceNode, *, are_targets: bool) -> Iterator[Relaxation]:
+        listed = list(scalars_in(selectors))
         if self._widens and listed:
-            for sibling in self._missing_siblings([selector.text for selector in listed]):
-                edits = rated.files.with_item(file, selectors, as_yaml(sibling))
-                adjusted = rated.raised(0.1)
-                yield from adjusted.editing(Tier.OMISSION, selectors.span, edits, f"add `{sibling}` to this list")
-        if Fault.EXCESS in self._symptoms.faults and len(listed) == len(selectors.items) <= _MAX_SIBLINGS:
-            for index, selector in enumerate(listed):
-                edits = rated.files.without_item(file, selectors, index)
-                yield from rated.editing(Tier.GUESS, selector.span, edits, f"remove `{selector.text}` from this list")
+            siblings = self._missing_siblings([selector.text for selector in listed])
+            # A list is odd if it names all siblings but one.
+            is_odd = len(siblings) == 1 and (are_targets or len(listed) > 1)
+            for sibling in siblings:
+                instruction = f"add `{sibling}` to this list"
+                tier = Tier.ADDITION.unless_odd(is_odd)
+                yield rated.raised(0.1).appending(tier, selectors.span, selectors, as_yaml(sibling), instruction)
+        if Fault.EXCESS in self._symptoms.faults and 1 < len(listed) == len(selectors.items) <= _MAX_SIBLINGS:
+            for selector in listed:
+                edits = (rated.edit(Act.REMOVE, selector),)
+                yield rated.editing(Tier.GUESS, selector.span, edits, f"remove `{selector.text}` from this list")
 
     def _missing_siblings(self, listed: list[str]) -> list[str]:
         failed = {broker for failure in self._symptoms.failures for broker in failure.brokers}

@@ -45,7 +45,7 @@ def relaxations(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Rel
             if node.text in foreign or syntax == "kafka":
                 rated = Rated(estate.files, entry, _RATING)
                 for form in fitting_forms(node.text, syntax):
-                    yield rated.replacing(Tier.SLIP, node.span, as_yaml(form))
+                    yield rated.replacing(Tier.SLIP, node, as_yaml(form))
 
 
 def _other_syntax(symptoms: Symptoms, signs: str) -> Iterator[Relaxation]:

@@ -75,10 +75,6 @@ class TopologyWriter(Writer):
             values["counter"] = yaml_name(counter)
         self._set_keys(site, values)
 
-    def limit_subscriptions(self, site: EditSite, away: int) -> None:
-        """Set `demand_hops` on a link."""
-        self._set_keys(site, {"demand_hops": str(away)})
-
     def _set_keys(self, site: EditSite, values: dict[str, str]) -> None:
         """Set some keys of a link, and append those that are missing."""
         if self.is_short(site):
@@ -108,22 +104,6 @@ class TopologyWriter(Writer):
             raise self.unsupported(site)
         last = len(filters.value.children) - 1
         self.patches.change_items(filters.value, (), {last: [f"{{filter: {yaml_name(filter_)}}}"]})
-
-    def both_ways(self, site: EditSite) -> None:
-        """Replace the `from` and `to` keys of a link with `between`."""
-        link = self.link(site)
-        ends = [link.get("from"), link.get("to")]
-        keys = [entry.key.text for entry in link.entries]
-        if None in ends or len(keys) * 2 != len(link.children) or abs(keys.index("from") - keys.index("to")) != 1:
-            raise Unpatchable("the link's `from` and `to` keys are not adjacent")
-        if any(entry is not None and (entry.via or entry.alias is not None) for entry in ends):
-            raise Unpatchable("the link comes from an anchor")
-        order = sorted((entry for entry in ends if entry is not None), key=lambda entry: keys.index(entry.key.text))
-        first, last = order
-        names = [self.source(entry.value) for entry in ends if entry is not None]
-        self._replace(first.key, last.value, f"between: [{', '.join(names)}]")
-        if resolved := self.resolved(site):
-            self.rewriting.set_neighbours(*self.ends(resolved), are_linked=True)
 
     def move_before(self, site: EditSite, other: EditSite) -> None:
         """Move a single-line filter above another filter of the same link."""
