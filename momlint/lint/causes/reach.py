@@ -81,11 +81,15 @@ class Graph:
         return server_of(self.topology.takeover, self.numbers[name], role, failure.brokers.__contains__)
 
     def reach(self, finding: Finding, failure: Failure) -> Reach:
-        """Search from both ends of a finding in turns, so that a small side costs few steps."""
+        """Return the path or the cut between the ends of a finding."""
         ends = self.ends_of(finding, failure)
-        if ends is None or ends[0] == ends[1]:
+        return Reach() if ends is None else self.between(*ends, failure)
+
+    def between(self, source: int, destination: int, failure: Failure) -> Reach:
+        """Search from both ends in turns, so that a small side costs few steps."""
+        if source == destination:
             return Reach()
-        forward, backward = _Side(ends[0], self.outward), _Side(ends[1], self.inward)
+        forward, backward = _Side(source, self.outward), _Side(destination, self.inward)
         while True:
             side, other = (forward, backward) if forward.next_cost <= backward.next_cost else (backward, forward)
             if not side.waiting:

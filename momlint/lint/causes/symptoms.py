@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain, pairwise, zip_longest
 from typing import TYPE_CHECKING, Final
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from momlint.base.phrasing import arrow
 from momlint.findings import plainest_first
 from momlint.lint.causes.editing import Files
-from momlint.lint.causes.reach import Graph
+from momlint.lint.causes.reach import Failure, Graph, route_of
 from momlint.lint.near_misses import Line, NearMisses
 from momlint.lint.required_lines import required_lines
 from momlint.model.topology.written_nodes import WrittenNode, written_nodes
@@ -131,7 +131,7 @@ class Symptoms:
         self.stranded.update(dict.fromkeys(reach.stranded))
         walks = [[graph.numbers[name] for name in walk if name in graph.numbers] for walk in _walks(sample)]
         if not any(len(walk) > 1 for walk in walks):
-            walks.append(list(reach.path))
+            walks += [list(reach.path), *self._from_publishers(sample, failure)]
         for walk in walks:
             self.hops.update(pairwise(walk))
         involved = {*reach.stranded, *chain.from_iterable(walks), *failure.brokers}
@@ -144,6 +144,15 @@ class Symptoms:
             degree = len(graph.outward[broker]) + len(graph.inward[broker])
             weight = (2 if broker in reach.stranded else 1) / (1 + degree) ** 0.5
             self._weights[broker] += weight / len(self.samples)
+
+    def _from_publishers(self, sample: Finding, failure: Failure) -> Iterator[list[int]]:
+        """Yield the paths from some publishers, if a finding names only its subscriber."""
+        graph = self.estate.graph
+        publisher, subscriber = route_of(sample)
+        if publisher is None and subscriber in graph.numbers:
+            sources = dict.fromkeys(interest.broker for interest in graph.topology.publications or ())
+            for source in list(sources)[:_MAX_SAMPLES]:
+                yield list(graph.between(source, graph.numbers[subscriber], failure).path)
 
     def weight(self, broker: int) -> float:
         """Return the part of a broker in the samples, from 0 to 2."""
