@@ -1,7 +1,7 @@
 """Makes seeded changes to proved estates, checks each with `--base`, and scores the exit code and the report.
 
     python -m bench.mistakes.gate [--count 300] [--seed 1] [--held-out] [--estate NAME]
-                                  [--group NAME] [--kind NAME] [--show]
+                                  [--group NAME] [--kind NAME] [--promises] [--show]
     python -m bench.mistakes.gate --write CHANGE FOLDER [--seed 1]
     python -m bench.mistakes.gate --validate [--held-out] [--estate NAME]
 
@@ -9,6 +9,7 @@
 
 - `--held-out` uses only the estates that have no part in tuning momlint. Other runs leave them out.
 - `--estate`, `--group` and `--kind` select changes. Each is repeatable.
+- `--promises` scores the mistakes that keep the proof and promise less. All their notes MOM857 should be at the edit.
 - `--show` prints the report of each miss.
 - `--write` makes a new Git repository, in which the named change is staged. Run `momlint check . --base HEAD` there.
 - `--validate` checks that each estate is proved, and that its harmless edits keep the proof.
@@ -28,7 +29,7 @@ from pathlib import Path
 
 from bench.mistakes.changes import DEPLOYED, FORGOTTEN, HARMLESS, STATED, Change, Estate, Plan, read_estates
 from bench.mistakes.checking import Run, check
-from bench.mistakes.reports import annotated_lines, block_count
+from bench.mistakes.reports import annotated_lines, block_count, weaker_promise_lines
 from bench.mistakes.repositories import write_repository
 
 #: The share of each group among the changes that count.
@@ -108,9 +109,32 @@ def in_turns(plans: Sequence[Plan], seed: int) -> Iterator[Plan]:
                 del by_estate[estate]
 
 
-def _measure(estates: Mapping[str, Estate], arguments: argparse.Namespace) -> None:
+def _selected_plans(estates: Mapping[str, Estate], arguments: argparse.Namespace) -> list[Plan]:
     plans = [plan for estate in estates.values() for plan in estate.plans()]
-    plans = [plan for plan in plans if not arguments.kind or plan.kind.replace(" ", "-") in arguments.kind]
+    return [plan for plan in plans if not arguments.kind or plan.kind.replace(" ", "-") in arguments.kind]
+
+
+def _measure_promises(estates: Mapping[str, Estate], arguments: argparse.Namespace) -> None:
+    groups = arguments.group or (DEPLOYED, STATED)
+    plans = [plan for plan in _selected_plans(estates, arguments) if plan.group in groups]
+    at_edit: list[bool] = []
+    for plan in in_turns(plans, arguments.seed):
+        change = estates[plan.estate].change(plan, arguments.seed)
+        run = _checked(estates[plan.estate], change, "--base", "HEAD")
+        if not run.is_proved or not (lines := weaker_promise_lines(run.github)):
+            continue
+        at_edit.append(lines <= {*change.places})
+        result = "good" if at_edit[-1] else f"has notes at {sorted(lines)}"
+        print(plan.name, result, change.places[0], change.description, sep=" | ", flush=True)
+        if arguments.show and not at_edit[-1]:
+            print(run.text)
+        if len(at_edit) == arguments.count:
+            break
+    print(f"\nMOM857 is at the edited line in {sum(at_edit)} of {len(at_edit)} changes that promise less.")
+
+
+def _measure(estates: Mapping[str, Estate], arguments: argparse.Namespace) -> None:
+    plans = _selected_plans(estates, arguments)
     queues = {}
     for group in arguments.group or SHARES:
         queues[group] = in_turns([plan for plan in plans if plan.group == group], arguments.seed)
@@ -233,7 +257,7 @@ def main(argv: Sequence[str] | None = None) -> None:
     parser.add_argument("--group", action="append", choices=list(SHARES))
     parser.add_argument("--kind", action="append", type=lambda kind: kind.replace(" ", "-"))
     parser.add_argument("--write", nargs=2, metavar=("CHANGE", "FOLDER"))
-    for flag in ("--held-out", "--show", "--validate"):
+    for flag in ("--held-out", "--promises", "--show", "--validate"):
         parser.add_argument(flag, action="store_true")
     arguments = parser.parse_args(argv)
     if arguments.write:
@@ -245,7 +269,9 @@ def main(argv: Sequence[str] | None = None) -> None:
             selected[name] = estates[name]
         elif arguments.estate:
             parser.error(f"{name} runs only {'without' if arguments.held_out else 'with'} --held-out")
-    if not arguments.validate:
+    if arguments.promises:
+        _measure_promises(selected, arguments)
+    elif not arguments.validate:
         _measure(selected, arguments)
     elif reports := [report for estate in selected.values() for report in unsound_edits(estate)]:
         sys.exit("\n".join(reports))

@@ -52,6 +52,7 @@ from momlint.source.decoding import Text, decode
 
 if TYPE_CHECKING:
     from momlint.comparison.effects.check import ChangeEffects
+    from momlint.comparison.promises.check import WeakerPromises
 
 #: The time limit allows for this many readings of each input.
 _READINGS = 10
@@ -83,6 +84,7 @@ class BaseComparison:
         self._former_paths: set[str] = set()
         self._files: EditedFiles | None = None
         self._renames: RenameCheck | None = None
+        self._promises: WeakerPromises | None = None
         #: Reads a file of the base that the copy may lack.
         self._read_blob: Callable[[TreeEntry], bytes]
         #: Returns the copy of the base, and makes it if no relevant file is edited.
@@ -185,6 +187,8 @@ class BaseComparison:
         checked = _with_units(results, self._units)
         proofs = self._lost_proofs(texts, options)
         with paused():
+            move = partial(self._move_weaker_promises, own, versions, texts, options)
+            results.append(guarded(move, self.arguments.paths[0], options))
             unproved = guarded(partial(proofs.check, checked), self.arguments.paths[0], options)
             own.findings += _unaccepted(unproved.findings, versions, options)
             search = partial(self._find_changed_lines, checked, own, proofs, texts, options)
@@ -246,9 +250,23 @@ class BaseComparison:
                 ungrouped.setdefault(unit.described_by.file, []).append(unit)
         if not ungrouped and not any(isinstance(unit, str) or unit.described_by for unit in self._effects.old_units):
             return FileResult()
-        from momlint.comparison.promises.check import find_weaker_promises
+        from momlint.comparison.promises.check import WeakerPromises
 
-        return find_weaker_promises(self._copy, self._effects.old_units, self._effects.new_units, ungrouped, options)
+        old_units, new_units = self._effects.old_units, self._effects.new_units
+        self._promises = WeakerPromises(self._copy, old_units, new_units, ungrouped, options)
+        return self._promises.notes()
+
+    def _move_weaker_promises(
+        self, own: FileResult, versions: FileVersions, texts: ChangedTexts, options: Options
+    ) -> FileResult:
+        """Move the notes that nothing accepts at their entries to the edited lines, where they can be accepted too."""
+        if self._effects is not None and self._promises is not None:
+            moved = self._promises.at_edits(own.findings, texts)
+            located = FileResult(_unaccepted(moved.values(), versions, options), sources=own.sources)
+            own.sources |= _missing_sources(located, versions)
+            self._effects.apply_new_ignores(located)
+            own.findings = [finding for finding in own.findings if finding not in moved] + located.findings
+        return FileResult()
 
     def _find_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
         from momlint.comparison.regressions import Revisions, TouchedDeployments, find_regressions

@@ -66,7 +66,7 @@ class RoutedChange(NamedTuple):
 
 
 PromiseKind: TypeAlias = Literal[
-    "dropped-routes", "dropped-requirement", "looser-budget", "lower-tolerance", "new-exception"
+    "dropped-routes", "dropped-requirement", "changed-requirement", "looser-budget", "lower-tolerance", "new-exception"
 ]
 
 

@@ -3,72 +3,180 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import chain
+from typing import Final
 
 from momlint.base.old_files import old_name
+from momlint.comparison.causes.search import contents_with
+from momlint.comparison.promises.locating import EditSearch, at_edit
 from momlint.comparison.promises.records import Weakening
 from momlint.comparison.promises.weakening import weaker_promises
+from momlint.comparison.revisions.affected import names_in
 from momlint.comparison.revisions.base_copy import BaseCopy
-from momlint.findings import Problem
+from momlint.comparison.revisions.changed_texts import ChangedTexts
+from momlint.comparison.revisions.hunks import Hunk
+from momlint.findings import Finding, Problem, Span
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
+from momlint.lint.trials.budget import Budget
+from momlint.lint.trials.running import Trials, trial_options
 from momlint.model.topology import LoadedTopology
 from momlint.readers.inputs.model import Unit, Workspace, file_count
-from momlint.readers.inputs.opened import without_included
+from momlint.readers.inputs.opened import Opened, without_included
 from momlint.readers.inputs.opening import open_unit
+from momlint.readers.inputs.reopening import open_regrouped
 from momlint.readers.inputs.units import units_of
 
-_HELP = "restore it, unless the change means to promise less"
+_CODE: Final = "MOM857"
+_HELP: Final = "restore it, unless the change means to promise less"
+#: The search for the edited lines of one run reads its inputs this often, and takes this many steps.
+_MAX_TRIALS, _MIN_TRIALS, _MAX_STEPS = 24, 2, 400_000
 
 
-def find_weaker_promises(
-    base: BaseCopy,
-    old_units: Sequence[Unit],
-    new_units: Sequence[Unit],
-    ungrouped: Mapping[str, Sequence[Unit]],
-    options: Options,
-) -> FileResult:
-    """Return a note for each promise of the base that the work tree weakens.
+class WeakerPromises:
+    """Compares the topologies of the base with those of the work tree.
 
     `ungrouped` holds the edited deployments that neither list has, such as those of Terraform, by their topology file.
     """
-    kinds = {file: base.kinds[file] for file in ungrouped if file in base.kinds}
-    with base.entered():
-        olds = _topologies([*old_units, *units_of([*kinds], base.workspace, kinds)], base.workspace)
-    news = _topologies([*new_units, *chain(*ungrouped.values())], options.workspace())
-    in_new_files = [loaded for file in news if file not in olds for loaded in news[file]]
-    weakenings: list[Weakening] = []
-    for file, topologies in olds.items():
+
+    def __init__(
+        self,
+        base: BaseCopy,
+        old_units: Sequence[Unit],
+        new_units: Sequence[Unit],
+        ungrouped: Mapping[str, Sequence[Unit]],
+        options: Options,
+    ) -> None:
+        self._options = options
+        kinds = {file: base.kinds[file] for file in ungrouped if file in base.kinds}
+        with base.entered():
+            former_units = [*old_units, *units_of([*kinds], base.workspace, kinds)]
+            self._olds = _opened(former_units, base.workspace)
+        self._news = _opened([*new_units, *chain(*ungrouped.values())], options.workspace())
+        self._old_topologies = _topologies(self._olds)
+        self._new_topologies = _topologies(self._news)
+        #: The topology file of the base that made each promise.
+        self._files: dict[Weakening, str] = {}
+        for file in self._old_topologies:
+            for weakening in self._weakenings(file, self._new_topologies):
+                self._files.setdefault(weakening, file)
+
+    def notes(self) -> FileResult:
+        """Return a note for each weaker promise. It is at the entry that identifies it in baselines and comments."""
+        result = FileResult()
+        for weakening in self._files:
+            message, file, span = _identity(weakening)
+            problem = Problem(_CODE, span, message, _HELP, data={"promise": weakening.kind})
+            add_problem(result, problem, file, self._options)
+        return result
+
+    def at_edits(self, findings: Iterable[Finding], texts: ChangedTexts) -> dict[Finding, Finding]:
+        """Return the notes among some findings that one edit causes, each with its copy at that edit."""
+        shown = {(found.message, *found.stable_location): found for found in findings if not found.is_hidden}
+        by_file: dict[str, dict[Weakening, Finding]] = {}
+        for weakening, file in self._files.items():
+            if note := shown.get(_identity(weakening)):
+                by_file.setdefault(file, {})[weakening] = note
+        budget = Budget(trials=_MAX_TRIALS, steps=_MAX_STEPS, assured=_MIN_TRIALS)
+        moved = {}
+        for file, notes in by_file.items():
+            search = EditSearch(texts, self._hunks(file, texts), partial(self._without, file, texts, budget))
+            for weakening, note in notes.items():
+                if hunk := search.cause_of(weakening, note):
+                    moved[note] = self._selected(at_edit(note, hunk, texts))
+        return moved
+
+    def _selected(self, note: Finding) -> Finding:
+        return replace(note, is_hidden=not self._options.selects_in(note.file, _CODE))
+
+    def _weakenings(self, file: str, news: Mapping[str, Sequence[LoadedTopology]]) -> Iterator[Weakening]:
+        """Yield what a topology file of the base promises, and the new topologies do not."""
+        topologies = self._old_topologies[file]
+        in_new_files = [loaded for other in news if other not in self._old_topologies for loaded in news[other]]
         candidates = news.get(file, in_new_files)
         if file in news and not (candidates and all(loaded.topology for loaded in candidates)):
-            continue  # The check reports the unreadable file.
+            return  # The check reports the unreadable file.
         for old in topologies:
             if old.topology is None:
                 continue
             if file in news and len(topologies) == len(candidates) == 1:
-                weakenings += weaker_promises(old, candidates)
+                yield from weaker_promises(old, candidates)
             else:
-                weakenings += weaker_promises(old, _successors(old, candidates) or _successors(old, in_new_files))
-    result = FileResult()
-    for kind, message, (file, span, is_old) in dict.fromkeys(weakenings):
-        problem = Problem("MOM857", span, message, _HELP, data={"promise": kind})
-        add_problem(result, problem, old_name(file) if is_old else file, options)
-    return result
+                yield from weaker_promises(old, _successors(old, candidates) or _successors(old, in_new_files))
+
+    def _hunks(self, file: str, texts: ChangedTexts) -> list[Hunk]:
+        """Return the edits of the files that either version of a topology file reads."""
+        files: set[str] = set()
+        for unit, opened in self._olds:
+            if _file_of(opened) == file:
+                files.update(source.file for loaded in opened.topologies for source in loaded.sources)
+                files.update(() if isinstance(unit, str) else unit.files)
+        for unit, opened in self._news:
+            if _file_of(opened) == file:
+                files |= names_in(unit, self._options.workspace())
+        return [hunk for name in sorted(texts.edited.present & files) for hunk in texts.hunks(name)]
+
+    def _without(
+        self, file: str, texts: ChangedTexts, budget: Budget, hunks: frozenset[Hunk]
+    ) -> list[Weakening] | None:
+        """Return the weaker promises of a file after undoing some hunks, or None if that trial says nothing."""
+        contents = contents_with(hunks, texts)
+        if contents is None:
+            return None
+        reopened = []
+        for unit, opened in self._news:
+            if _file_of(opened) == file:
+                trials = Trials(unit, trial_options(self._options), budget, reopen=partial(open_regrouped, kinds={}))
+                if (tried := trials.read(contents)) is None:
+                    return None
+                reopened.append((unit, tried))
+        topologies, present = _topologies(reopened).get(file, []), self._new_topologies.get(file, [])
+        # An unreadable part is not compared, so it would seem to weaken nothing.
+        if not topologies or len(topologies) < len(present) or _gaps(topologies) - _gaps(present):
+            return None
+        return [*self._weakenings(file, {**self._new_topologies, file: topologies})]
 
 
-def _topologies(units: Sequence[Unit], workspace: Workspace) -> dict[str, list[LoadedTopology]]:
-    """Open the units that have a topology file, and return their topologies by that file."""
+def _identity(weakening: Weakening) -> tuple[str, str, Span]:
+    file, span, is_old = weakening.location
+    return weakening.message, old_name(file) if is_old else file, span
+
+
+def _gaps(topologies: Sequence[LoadedTopology]) -> set[str]:
+    """Name the parts of some topologies that have errors."""
+    gaps: set[str] = set()
+    for loaded in topologies:
+        if loaded.topology is None:
+            return {"document"}
+        gaps.update(loaded.topology.incomplete)
+        gaps.update(f"topic {topic.name}" for topic in loaded.topology.topics if topic.incomplete)
+        gaps.update(f"colour {colour.name}" for colour in loaded.topology.colours if colour.incomplete)
+    return gaps
+
+
+def _opened(units: Sequence[Unit], workspace: Workspace) -> list[tuple[Unit, Opened]]:
+    """Open the units that have a topology file of their own."""
     written = [unit for unit in units if isinstance(unit, str) or (unit.described_by and not unit.is_supplement)]
     all_opened = [workspace.in_time(partial(open_unit, unit, workspace), file_count(unit)) for unit in written]
+    kept = {*map(id, without_included(all_opened))}
+    return [(unit, opened) for unit, opened in zip(written, all_opened, strict=True) if id(opened) in kept]
+
+
+def _file_of(opened: Opened) -> str:
+    description = opened.deployment.described_by if opened.deployment else None
+    return os.path.normpath(description.file if description else opened.source.file)
+
+
+def _topologies(all_opened: Iterable[tuple[Unit, Opened]]) -> dict[str, list[LoadedTopology]]:
+    """Return the topologies of some units by their topology file."""
     by_file: dict[str, list[LoadedTopology]] = {}
-    for opened in without_included(all_opened):
-        description = opened.deployment.described_by if opened.deployment else None
-        file = description.file if description else opened.source.file
+    for unit, opened in all_opened:
         # The document that describes a deployment has no topology of its own.
-        parts = [loaded for loaded in opened.topologies if loaded.topology or not description]
-        by_file.setdefault(os.path.normpath(file), []).extend(parts)
+        parts = [loaded for loaded in opened.topologies if loaded.topology or isinstance(unit, str)]
+        by_file.setdefault(_file_of(opened), []).extend(parts)
     return by_file
 
 

@@ -54,7 +54,7 @@ class FailureComparison:
                 lost.append(f"`{key}: {getattr(self._before, key)}`")
         if lost:
             message = phrase("tolerance-lowered", failures=", or ".join(lost))
-            yield Weakening("lower-tolerance", message, self._section("failures.tolerate"))
+            yield Weakening("lower-tolerance", message, self._section("failures.tolerate"), "tolerate", len(lost))
 
     def _uncovered(self, old: ToleratedCase) -> str:
         """Describe the failures of an old case that no new case covers, or return nothing."""
@@ -81,7 +81,7 @@ class FailureComparison:
                 names.append(group.name)
         if names:
             message = phrase("tolerance-lowered", failures=f"the loss of all the former members of {listed(names)}")
-            yield Weakening("lower-tolerance", message, self._section("failures.tolerate"))
+            yield Weakening("lower-tolerance", message, self._section("failures.tolerate"), "groups", len(names))
 
     def _dropped_colours(self) -> Iterator[Weakening]:
         planned = self._old.planned.scenarios if self._old.planned else frozenset()
@@ -95,7 +95,7 @@ class FailureComparison:
         if names:
             noun = "scenario" if len(names) == 1 else "scenarios"
             message = phrase("scenarios-dropped", scenarios=f"{noun} {listed(names)}")
-            yield Weakening("lower-tolerance", message, self._section("failures.colours"))
+            yield Weakening("lower-tolerance", message, self._section("failures.colours"), "colours", len(names))
 
     def _is_required(self, old_links: Iterable[int], old_brokers: Iterable[int], old_members: Sequence[str]) -> bool:
         """Return whether a scenario or ``tolerate`` of the new version includes a failure of the old one."""
@@ -113,8 +113,10 @@ class FailureComparison:
         known = self._brokers(self._before.unprotected)
         added = {place: set(brokers) - known for place, brokers in self._after.unprotected_entries.items()}
         if places := [place for place, brokers in added.items() if brokers]:
-            message = phrase("newly-unprotected", brokers=listed(self._names(set().union(*added.values()))))
-            yield Weakening("new-exception", message, location_of(self._new_loaded, places[0]))
+            names = self._names(set().union(*added.values()))
+            message = phrase("newly-unprotected", brokers=listed(names))
+            location = location_of(self._new_loaded, places[0])
+            yield Weakening("new-exception", message, location, "unprotected", len(names))
 
     def _lost_takeovers(self) -> Iterator[Weakening]:
         """Yield the brokers whose clients no longer move, which exempts their routes while they are down."""
@@ -132,7 +134,7 @@ class FailureComparison:
             lost |= staying
         if lost:
             message = phrase("takeover-dropped", brokers=listed(self._names(lost)))
-            yield Weakening("new-exception", message, self._section("failures.takeover"))
+            yield Weakening("new-exception", message, self._section("failures.takeover"), "takeover", len(lost))
 
     @cached_property
     def _link_index(self) -> dict[int, int]:

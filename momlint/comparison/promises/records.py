@@ -18,11 +18,16 @@ class Location(NamedTuple):
 
 
 class Weakening(NamedTuple):
-    """One promise that is weaker or gone."""
+    """One promise that is weaker or gone.
+
+    `subject` tells it from the others of its kind, even if the message differs. `size` counts what is lost.
+    """
 
     kind: PromiseKind
     message: str
     location: Location
+    subject: str = ""
+    size: int = 1
 
 
 def location_of(loaded: LoadedTopology, place: Place, *, is_old: bool = False) -> Location:

@@ -1,4 +1,4 @@
-"""Finds the routes that a new version no longer requires or forbids, or for which it has a looser budget.
+"""Finds the routes that a new version no longer requires or forbids, or for which it requires less.
 
 A requirement is a *block*: all routes from some publishers to some subscribers. Each side is a set of bits, one for
 each name. The blocks of the new version are subtracted from each old one, so entries may be split, merged or moved.
@@ -148,10 +148,10 @@ class RouteComparison:
             allowed += _without([forbidden], (new.forbidden for new in self._covering(old)))
         if dropped:
             message = phrase("routes-dropped", key=key, routes=self._describe(dropped))
-            yield Weakening("dropped-routes", message, self._location(matches))
+            yield Weakening("dropped-routes", message, self._location(matches), key, _size(dropped))
         if allowed:
             message = phrase("routes-allowed", key=key, routes=self._describe(allowed))
-            yield Weakening("new-exception", message, self._location(matches))
+            yield Weakening("new-exception", message, self._location(matches), key, _size(allowed))
         yield from self._looser_budgets(key, kept)
         volatile: list[_Block] = []
         for old, blocks in kept:
@@ -159,7 +159,32 @@ class RouteComparison:
                 volatile += _without(blocks, (new.required for new in self._covering(old) if new.topic.durable))
         if volatile:
             message = phrase("durable-dropped", key=key, routes=self._describe(volatile))
-            yield Weakening("dropped-requirement", message, self._location(matches))
+            yield Weakening("dropped-requirement", message, self._location(matches), key, _size(volatile))
+        yield from self._other_arrivals(key, kept)
+
+    def _other_arrivals(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
+        """Yield the routes on which a message may now arrive under a name that was wrong."""
+        changed: list[_Block] = []
+        names: dict[str, None] = {}
+        for old, blocks in kept:
+            as_strict = (new.required for new in self._covering(old) if self._arrives_alike(old.topic, new.topic))
+            if left := _without(blocks, as_strict):
+                changed += left
+                names[old.topic.arrives_as or old.topic.filter] = None
+        if changed:
+            routes = self._describe(changed)
+            if kept[0][0].topic.arrives_as is not None:
+                message = phrase("arrival-changed", key=key, names=listed([*names]), routes=routes)
+            else:
+                message = phrase("name-not-kept", key=key, routes=routes)
+            location = self._location([old for old, _ in kept])
+            yield Weakening("changed-requirement", message, location, key, _size(changed))
+
+    def _arrives_alike(self, old: Topic, new: Topic) -> bool:
+        """Return whether a new requirement allows only names on arrival that the old one allows too."""
+        if old.arrives_as is None:
+            return new.arrives_as is None or (new.arrives_as == old.filter and not old.is_filter)
+        return covers(old.arrives_as, new.arrives_as or old.filter, self._topology.key_syntax)
 
     def _looser_budgets(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
         reported: set[tuple[object, ...]] = set()
@@ -184,7 +209,8 @@ class RouteComparison:
             steps = listed([f"from {_number(low)} to {_number(high)}" for low, high in changes], plain=True)
             message = phrase("budget-loosened", key=key, setting=setting, steps=steps, routes=self._describe(looser))
             first = next(iter(changes.values()))
-            yield Weakening("looser-budget", message, location_of(first.loaded, first.topic.place))
+            location = location_of(first.loaded, first.topic.place)
+            yield Weakening("looser-budget", message, location, f"{key} {setting}", _size(looser))
 
     def _of_all_pairs(self) -> Iterator[Weakening]:
         """Compare a routed topology without topics, which requires a route between any two brokers."""
@@ -196,7 +222,8 @@ class RouteComparison:
         brokers = self._ends.bits(broker.id for broker in self._topology.brokers)
         if dropped := _without([_Block(brokers, brokers)], required):
             message = phrase("pairs-dropped", routes=self._describe(dropped))
-            yield Weakening("dropped-routes", message, location_of(self._old, self._topology.place, is_old=True))
+            location = location_of(self._old, self._topology.place, is_old=True)
+            yield Weakening("dropped-routes", message, location, size=_size(dropped))
 
     def _covering(self, old: _Requirement) -> Iterator[_Requirement]:
         """Yield the new requirements that apply to all the messages of an old one, with the likeliest first."""
@@ -239,7 +266,7 @@ class RouteComparison:
         for block in blocks:
             sources |= block.sources
             dests |= block.dests
-        count = counted(sum(block.size for block in blocks), "route")
+        count = counted(_size(blocks), "route")
         if len({block.sources for block in blocks}) > 1 and len({block.dests for block in blocks}) > 1:
             count += ", such as"
             sources, dests = blocks[0]
@@ -248,6 +275,10 @@ class RouteComparison:
         elif dests.bit_count() == 1:
             sources &= ~dests
         return f"{count} from {listed(self._ends.names(sources))} to {listed(self._ends.names(dests))}"
+
+
+def _size(blocks: Iterable[_Block]) -> int:
+    return sum(block.size for block in blocks)
 
 
 def _limit(budget: float | None) -> float:

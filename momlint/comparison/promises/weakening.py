@@ -8,7 +8,9 @@ from momlint.analysers.catalogue import rule_names, selector_named
 from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.failures import FailureComparison
 from momlint.comparison.promises.records import Location, Weakening, location_of
+from momlint.comparison.promises.renames import Renames
 from momlint.comparison.promises.routes import RouteComparison
+from momlint.comparison.promises.specs import weaker_specs
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.covering import covers
 from momlint.model.topology.places.entry_places import ignored_code_place
@@ -26,6 +28,9 @@ def weaker_promises(old: LoadedTopology, successors: Sequence[LoadedTopology]) -
         unreadable.update(section.partition(".")[0] for section in new.topology.incomplete)
     if "brokers" in unreadable:
         return
+    assert old.topology is not None
+    renames = Renames(old.topology, [new.topology for new in successors if new.topology is not None])
+    old = renames.applied(old)
     if "topics" not in unreadable:
         yield from RouteComparison(old, successors).weakenings()
     for new in successors:
@@ -33,21 +38,9 @@ def weaker_promises(old: LoadedTopology, successors: Sequence[LoadedTopology]) -
             yield from FailureComparison(old, new).weakenings()
         yield from _new_suppressions(old, new)
     if len(successors) == 1 and not unreadable:
-        yield from _dropped_specs(old, successors[0])
+        yield from weaker_specs(old, successors[0], renames)
         if old.configuration is None and successors[0].configuration is None:
             yield from _dropped_subscriptions(old, successors[0])
-
-
-def _dropped_specs(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
-    """Yield the removed specifications. An edited formula may be an equivalent one, so it does not count."""
-    assert old.topology is not None
-    assert new.topology is not None
-    kept = new.topology.specs
-    for spec in old.topology.specs:
-        is_kept = any(spec.text == other.text or (spec.name and spec.name == other.name) for other in kept)
-        if not is_kept and len(kept) < len(old.topology.specs):
-            message = phrase("spec-dropped", name=spec.name or spec.text)
-            yield Weakening("dropped-requirement", message, location_of(old, spec.place, is_old=True))
 
 
 def _dropped_subscriptions(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
@@ -70,7 +63,8 @@ def _dropped_subscriptions(old: LoadedTopology, new: LoadedTopology) -> Iterator
             location = location_of(old, interest.place, is_old=True)
             dropped.setdefault(location, []).append(f"`{interest.filter}` at `{broker}`")
     for location, names in dropped.items():
-        yield Weakening("dropped-routes", phrase("subscriptions-dropped", names=listed(names, plain=True)), location)
+        message = phrase("subscriptions-dropped", names=listed(names, plain=True))
+        yield Weakening("dropped-routes", message, location, subject=str(location), size=len(names))
 
 
 def _new_suppressions(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
@@ -81,7 +75,7 @@ def _new_suppressions(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weak
         is_about_change = any(rule.family == "changes" and rule.code.startswith(selector) for rule in rule_names())
         if len(lines) > len(known) and not is_about_change:
             added = [location for location, text in lines.items() if text not in known.values()] or [*lines]
-            yield Weakening("new-exception", phrase("newly-ignored", rule=selector), added[-1])
+            yield Weakening("new-exception", phrase("newly-ignored", rule=selector), added[-1], subject=selector)
 
 
 def _suppressions(loaded: LoadedTopology) -> dict[str, dict[Location, str]]:

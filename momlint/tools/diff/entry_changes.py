@@ -14,8 +14,9 @@ from momlint.tools.flow.topology import OpenedTopology
 
 def promise_changes(old: OpenedTopology, successors: Sequence[OpenedTopology]) -> Iterator[WeakerPromise]:
     """Yield what the successors of a topology no longer promise."""
-    for kind, message, (file, span, is_old) in weaker_promises(old.loaded, [new.loaded for new in successors]):
-        yield WeakerPromise(kind, message[:], ChangedLine(file, span.start.line, is_old))
+    for weakening in weaker_promises(old.loaded, [new.loaded for new in successors]):
+        file, span, is_old = weakening.location
+        yield WeakerPromise(weakening.kind, weakening.message[:], ChangedLine(file, span.start.line, is_old))
 
 
 def entry_changes(old: OpenedTopology, new: OpenedTopology) -> list[EntryChange]:
