@@ -10,26 +10,12 @@ from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
 
-from tests.reference.routed import ROLES
-from tests.reference.routed_generator import features_of, renamed, sound_topology
+from tests.reference.routed_generator import features_of, sound_topology
 from tests.reference.routed_series import Outcome, checked, command, run_series, text_of
+from tests.reference.routed_twins import add_copies
 
 #: The number of further edges, by seed. From about 100, a certificate omits the paths that no topic requires.
 _COPIES = 0, 0, 3, 0, 30, 0, 0, 130, 0, 0, 3, 0, 0, 300, 0
-
-
-def _add_copies(topology, edge, copies):
-    """Add edges with the links and the clients of an edge."""
-    links = topology["links"]
-    own_links = [link for link in links if edge in (*link.get("between", ()), link.get("from"), link.get("to"))]
-    for number in range(copies):
-        copy = f"{edge}-{number}"
-        topology["brokers"][copy] = topology["brokers"][edge]
-        links += [renamed(link, {edge: copy, link["id"]: f"{link['id']}-{number}"}) for link in own_links]
-        for entry in topology.get("topics", {}).values():
-            for role in ROLES:
-                if edge in entry.get(role, ()):
-                    entry[role].append(copy)
 
 
 def proved_topology(seed):
@@ -44,7 +30,7 @@ def proved_topology(seed):
         if copies and not edges:
             continue
         if copies:
-            _add_copies(topology, edges[0], copies)
+            add_copies(topology, edges[0], copies)
         if checked(topology).verdict.status == "proved":
             return topology
     raise AssertionError

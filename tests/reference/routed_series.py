@@ -42,6 +42,7 @@ from tests.reference.routed_specs import (
     spec_result,
     written_spec,
 )
+from tests.reference.routed_twins import topology_with_odd_edge
 from tests.support.commands import Ran
 from tests.support.reductions import forced_reductions
 
@@ -263,7 +264,8 @@ def topology_of(seed):
 @lru_cache(maxsize=1)
 def topology_with_policies(seed):
     """Return the topology of a seed. Two in three also get specifications, custom rules or both. Do not modify it."""
-    rng, topology = Random(f"policies {seed}"), topology_of(seed)
+    rng = Random(f"policies {seed}")
+    topology = topology_with_odd_edge(Random(seed), seed // 5) if seed % 5 == 3 else topology_of(seed)
     if rng.random() < 0.45:
         add_tags(rng, topology)
         network = RoutedNetwork(topology)

@@ -8,7 +8,7 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
@@ -59,38 +59,39 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     clients_outside = _clients(restricted, outside)
     arrivals = _Arrivals.joined(_without_failover(policy, restricted, outside), _after_failover(restricted, outside))
     reported = {*clients_outside, *arrivals.broker.tolist()}
+    paths_to = _other_paths_by_broker(restricted, outside)
     for broker in sorted(reported):
-        yield _draft(policy, restricted, broker, clients_outside.get(broker), arrivals.of(broker))
-    yield from _over_other_paths(policy, restricted, outside, reported)
+        draft = _draft(policy, restricted, broker, clients_outside.get(broker), arrivals.of(broker))
+        assert draft.affected is not None
+        names = (*draft.affected.topics, *_topics_on(paths_to.get(broker, ())))
+        yield replace(draft, affected=replace(draft.affected, topics=names))
+    for broker in sorted(paths_to.keys() - reported):
+        path = min(paths_to[broker], key=lambda path: (path.needs_tie, path.colour))
+        draft = replace(
+            _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
+            label=path.label("leaves the allowed brokers", restricted),
+            affected=Affected(_topics_on(paths_to[broker])),
+        )
+        yield with_tie(policy, draft, needs_tie=path.needs_tie)
 
 
-def _over_other_paths(
-    policy: CustomRule, restricted: CheckContext, outside: NDArray[np.bool_], reported: set[int]
-) -> Iterator[Draft]:
-    """Yield a finding for each further disallowed broker that a message reaches over some uplink or tie."""
+def _other_paths_by_broker(restricted: CheckContext, outside: NDArray[np.bool_]) -> dict[int, list[OtherPath]]:
+    """Map each disallowed broker to the paths that reach it over some uplink or tie."""
     model, is_outside = restricted.model, outside.tolist()
-    unreported = set(np.flatnonzero(outside).tolist()) - reported
-    if not unreported:
-        return
     paths_to: dict[int, list[OtherPath]] = {}
     for path in other_paths(
         restricted,
         trait=is_outside.__getitem__,
         is_checked=lambda source, dest: not (is_outside[source] or is_outside[dest]),
         faulty=partial(_paths_outside, is_outside=is_outside),
-        with_ties=model.computes_routes and not all(model.is_edge[broker] for broker in unreported),
+        with_ties=model.computes_routes and not all(model.is_edge[broker] for broker in np.flatnonzero(outside)),
     ):
-        if path.brokers[-1] in unreported:
-            paths_to.setdefault(path.brokers[-1], []).append(path)
-    for broker, paths in sorted(paths_to.items()):
-        path = min(paths, key=lambda path: (path.needs_tie, path.colour))
-        topics = tuple(dict.fromkeys(other.topic for other in paths if other.topic))
-        draft = replace(
-            _reaching_draft(policy, restricted, broker, path.topic or None, path.witness(restricted)),
-            label=path.label("leaves the allowed brokers", restricted),
-            affected=Affected(topics),
-        )
-        yield with_tie(policy, draft, needs_tie=path.needs_tie)
+        paths_to.setdefault(path.brokers[-1], []).append(path)
+    return paths_to
+
+
+def _topics_on(paths: Iterable[OtherPath]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(path.topic for path in paths if path.topic))
 
 
 def _paths_outside(choices: Choices, is_outside: list[bool]) -> list[tuple[int, ...]]:
