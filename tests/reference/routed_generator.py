@@ -398,7 +398,7 @@ def with_other_names(rng, topology):
             f"{name[0]}-{position}" for name, position in zip(brokers, rng.sample(range(99), len(brokers)), strict=True)
         ]
     else:
-        names = rng.sample(["no", "on", "010", "10", "2", "yes", "~x", "a b", "ü", "Z"], len(brokers))
+        names = rng.sample(["no", "on", "010", "10", "2", "yes", "~x", "a b", "ü", "Z", "off", "0x1"], len(brokers))
     return renamed(topology, dict(zip(brokers, names, strict=True)))
 
 
