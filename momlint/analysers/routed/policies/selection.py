@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 from typing import TYPE_CHECKING
 
 from momlint.model.topology.covering import TopicIndex, is_filter
@@ -28,9 +29,7 @@ def chosen(policy: CustomRule, context: CheckContext) -> Sequence[Topic] | None:
     if not policy.speaks_of(topics) or not (topics or context.is_whole("topics")):
         return None
     selected = [topic for topic in topics if policy.topics.fits(topic.name, topic.tags)]
-    if len(selected) == len(topics):
-        return [topic.with_wildcard_subscribers() for topic in selected]
-    shared_routes = _SharedRoutes(context.topology, selected)
+    shared_routes = _SharedRoutes(context.topology)
     covered = []
     for topic in selected:
         own = topic.with_wildcard_subscribers()
@@ -55,38 +54,37 @@ def with_ends(topic: Topic, publishers: Sequence[int], subscribers: Sequence[int
 
 
 class _SharedRoutes:
-    """Finds the routes that the messages of the selected entries take to the subscribers of the other entries."""
+    """Finds the routes that the messages of an entry take between the clients of the entries that it overlaps."""
 
-    def __init__(self, topology: Topology, selected: Sequence[Topic]) -> None:
+    def __init__(self, topology: Topology) -> None:
         self._syntax = topology.key_syntax
         self._entries: dict[str, dict[Place | None, list[Topic]]] = {}
         for topic in topology.topics:
             self._entries.setdefault(topic.filter, {}).setdefault(topic.written_entry, []).append(topic)
-        self._index = TopicIndex(self._entries, self._syntax)
-        names = {topic.name for topic in selected}
-        # A selected entry already has all the routes to its own subscribers.
-        self._unselected_filters = {topic.filter for topic in topology.topics if topic.name not in names}
-        self._finished_filters: set[str] = set()
+        index = TopicIndex(self._entries, self._syntax)
+        self._overlapping = cache(lambda text: dict.fromkeys(index.overlapping(text)))
+        self._finished: set[tuple[str, Place | None]] = set()
 
     def of(self, topic: Topic) -> Iterator[tuple[tuple[int, ...], list[int]]]:
-        """Yield sets of publishers, each with its subscribers. Entries with the same wildcard filter need that once."""
-        if topic.filter in self._finished_filters:
+        """Yield sets of publishers, each with its subscribers. The matches of one wildcard filter need that once."""
+        if (topic.filter, topic.written_entry) in self._finished:
             return
         if is_filter(topic.filter, self._syntax):
-            self._finished_filters.add(topic.filter)
-        overlapping = dict.fromkeys(self._index.overlapping(topic.filter))
+            self._finished.add((topic.filter, topic.written_entry))
         subscribers_of: dict[tuple[int, ...], dict[int, None]] = {}
-        for receiving_filter in overlapping:
-            if receiving_filter not in self._unselected_filters:
-                continue
+        for receiving_filter in self._overlapping(topic.filter):
             publishers: dict[int, None] = {}
-            for sending_filter in self._index.overlapping(receiving_filter):
-                for entry in self._sharing(topic, sending_filter) if sending_filter in overlapping else ():
+            for sending_filter in self._overlapping_both(topic.filter, receiving_filter):
+                for entry in self._sharing(topic, sending_filter):
                     publishers.update(dict.fromkeys(_listed_publishers(entry)))
             subscribers = subscribers_of.setdefault(tuple(publishers), {})
             for entry in self._sharing(topic, receiving_filter):
                 subscribers.update(dict.fromkeys(entry.subscribers))
         yield from ((publishers, list(subscribers)) for publishers, subscribers in subscribers_of.items())
+
+    def _overlapping_both(self, first: str, second: str) -> list[str]:
+        fewer, more = sorted((self._overlapping(first), self._overlapping(second)), key=len)
+        return [text for text in fewer if text in more]
 
     def _sharing(self, topic: Topic, other_filter: str) -> Iterator[Topic]:
         """Yield the entries with an overlapping filter. The matches of an entry with one plain topic stay apart."""
