@@ -150,7 +150,7 @@ def test_no_command_is_forgotten() -> None:
 @pytest.mark.parametrize(
     ("case", "shell"), mostly_slow(WRITING, MAIN, "2>/dev/full") + mostly_slow(FIRST, MAIN, "<&- 2>&-"), ids=named
 )
-@pytest.mark.exhaustive(7)
+@pytest.mark.exhaustive(14)
 def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> None:
     ran = momlint(case, tmp_path, shell)
     assert ran.returncode == case.code
@@ -164,7 +164,7 @@ def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> No
     ids=named,
 )
 @pytest.mark.slow
-@pytest.mark.exhaustive(7)
+@pytest.mark.exhaustive(14)
 def test_unwritable_standard_output(case: Case, shell: str, tmp_path: Path) -> None:
     """The exit code changes to 2 only if a report is lost."""
     ran = momlint(case, tmp_path, shell)

@@ -95,6 +95,7 @@ def test_a_stack_for_integration_tests_is_deployed_with_its_fixtures():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(examples(100)))
+@pytest.mark.exhaustive(2)
 def test_a_neighbour_never_changes_the_result_of_a_deployment(seed):
     chance = random.Random(seed)
     journey = chance.choice(JOURNEYS[:5])

@@ -81,7 +81,7 @@ def test_fixture(case: Path, engine: str) -> None:
 
 @pytest.mark.parametrize("case", CASES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(9)
 def test_fixture_with_nusmv(case: Path) -> None:
     """The NuSMV engine gives the same findings."""
     nusmv()

@@ -67,6 +67,7 @@ def nusmv_answers(run, *options):
 
 
 @pytest.mark.parametrize("seed", range(examples(200)))
+@pytest.mark.exhaustive(3)
 def test_both_solvers_agree_with_a_walker(run, seed):
     topology = random_topology(Random(seed))
     Path("t.yaml").write_text(yaml.safe_dump(topology))

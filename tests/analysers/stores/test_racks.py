@@ -112,6 +112,7 @@ def stops(store, failures):
 
 
 @pytest.mark.parametrize("seed", range(1_000 if ALL else 50))
+@pytest.mark.exhaustive(3)
 def test_random_racks_agree_with_an_enumeration(seed):
     rng = random.Random(seed)
     names = [f"a-{number}" for number in range(rng.randint(3, 7))]

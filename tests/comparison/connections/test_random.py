@@ -117,6 +117,7 @@ def random_change(chance):
 
 
 @pytest.mark.parametrize("seed", range(examples(150)))
+@pytest.mark.exhaustive(2)
 def test_a_random_edit_has_the_severity_of_its_worst_client(seed):
     before, after = random_change(random.Random(seed))
     severities = [finding.severity for finding in faults(report_of(before.files(), after.files()))]

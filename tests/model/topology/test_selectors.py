@@ -41,6 +41,7 @@ def outcome(text):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(500 if ALL else 24))
+@pytest.mark.exhaustive(2)
 def test_a_short_file_gives_the_findings_of_its_expansion(seed, run):
     short = short_file(Random(seed), is_bridged=seed % 2 == 1)
     expected = outcome(json.dumps(long_file(short), indent=1))

@@ -86,6 +86,7 @@ def random_topology(rng):
 
 
 @pytest.mark.parametrize("seed", range(examples(500)))
+@pytest.mark.exhaustive(2)
 def test_patterns_give_the_findings_of_their_expansion(seed):
     rng = Random(seed)
     while True:

@@ -62,6 +62,7 @@ def add_redundancy(topology, rng):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.exhaustive(2)
 def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
     rng = Random(seed)
     topology = random_estate(rng)
@@ -101,6 +102,7 @@ def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(examples(60)))
+@pytest.mark.exhaustive(2)
 def test_workers_follow_static_routes_and_recovery_tables(run, monkeypatch, seed):
     rng = Random(seed)
     topology = sound_topology(rng, topics=True, shared_topics=False, one_uplink=False, recovery=False)

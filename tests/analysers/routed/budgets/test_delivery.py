@@ -14,6 +14,7 @@ from tests.support.budget import examples
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(examples(300)))
+@pytest.mark.exhaustive(4)
 def test_the_solver_agrees_with_the_reference(monkeypatch, seed):
     rng = Random(seed)
     absent = dict.fromkeys(["one_uplink", "recovery", "colours", "hop_budgets", "latency_budgets"], False)

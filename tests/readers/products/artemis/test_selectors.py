@@ -71,6 +71,7 @@ def test_filters_stay_open_beyond_the_address_limit(monkeypatch):
 
 
 @pytest.mark.parametrize("seed", range(examples(150)))
+@pytest.mark.exhaustive(2)
 def test_a_verdict_holds_whether_the_filter_passes_everything_or_nothing(seed):
     draw = random.Random(seed)
     bodies = {"a": cluster("b"), "b": cluster("a"), "c": ""} if seed % 2 else dict.fromkeys("abc", "")

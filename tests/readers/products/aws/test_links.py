@@ -271,6 +271,7 @@ def test_a_variable_names_the_account(form, account, expected):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(100 if os.environ.get("MOMLINT_TEST_ALL") else 15))
+@pytest.mark.exhaustive(2)
 def test_removing_a_needed_grant_gives_a_finding(seed):
     form, (clean, grants) = FORMATS[seed % len(FORMATS)], random_deployment(seed)
     assert_verdict(clean, form, [])
