@@ -81,8 +81,6 @@ class Options:
     finds_corrections: bool = True
     #: Whether the findings of a topology file get their root causes; see `momlint.lint.causes`.
     finds_root_causes: bool = False
-    #: With ``--base``: the content that each edited topology file or sheet has in the base.
-    former: Mapping[str, bytes] = field(default_factory=dict)
     #: With ``--base``: the edited topology files. The comparison searches for their causes, changed lines first.
     edited_topologies: frozenset[str] = frozenset()
     #: As in `Request`.

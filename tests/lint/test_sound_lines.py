@@ -99,7 +99,13 @@ def test_a_misspelt_deny_filter_is_the_cause():
 def test_a_misspelt_declaration_is_the_cause_and_not_its_uses(run):
     line = break_file(EXPORT, "[clinic, central, insurer]", "[clinic, cetnral, insurer]")
     assert blocks(momlint.check("topology.yaml")) == [f"topology.yaml:{line}"]
-    assert "to: central" in fixed(run)
+    assert fixed(run) == EXPORT
+
+
+def test_fix_does_not_spread_the_typo_of_a_declaration_to_a_name_that_is_used_once(run):
+    sound = ZONES + "colours:\n  repair: [gate-north-a]\n"
+    break_file(sound, '"gate-{z}-{i}"', '"gtae-{z}-{i}"')
+    assert fixed(run) == sound
 
 
 def test_a_misspelt_requirement_does_not_accuse_the_prefix_that_the_others_confirm():

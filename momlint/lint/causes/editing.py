@@ -55,7 +55,7 @@ class DataEdit(NamedTuple):
     is_shared: bool = False
 
 
-#: A cell of a sheet, a word and a line of the base are edited as text.
+#: A cell and a single word are edited as text, because no layout can hide them.
 Edits: TypeAlias = tuple[DataEdit | TextEdit, ...]
 
 

@@ -39,12 +39,6 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     assert after is not None
     stranded = stranded_names(estate, findings)
     advice = _advice(relaxation, relaxation.instruction, after)
-    if relaxation.tier is Tier.RESTORED and relaxation.changes_requirement:
-        # A new requirement is seldom the mistake, so the finding's own advice comes first.
-        advice = "; or ".join(filter(None, (plainest_first(findings)[0].help, relaxation.instruction)))
-        return RootCause(_labelled(relaxation, "the change requires this"), advice, stranded=stranded)
-    if relaxation.tier is Tier.RESTORED:
-        return RootCause(_labelled(relaxation, "the change causes this"), advice, stranded=stranded)
     instruction = f"{relaxation.instruction} on line {relaxation.span.start.line}"
     edits, lead = as_text(estate.files, relaxation.edits), plainest_first(findings)[0]
     if not rivals and relaxation.tier.accuses:

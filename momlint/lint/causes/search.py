@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.findings import Finding, Severity
 from momlint.lint.causes.explaining import Repaired, cause_from
-from momlint.lint.causes.relaxations import restored
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.relaxations.listing import relaxations_for
 from momlint.lint.causes.relaxations.spellings import UNKNOWN_NAMES
@@ -66,7 +65,7 @@ class _Search:
     """Searches one topology. All its causes share the budget of the trials."""
 
     def __init__(self, estate: Estate, opened: Opened, options: Options, result: FileResult) -> None:
-        self._estate, self._former = estate, options.former
+        self._estate = estate
         self._checks = EditChecks(estate, opened, options, result)
         #: The repairs that the latest findings carry themselves.
         self.removal: Removal | None = None
@@ -79,19 +78,16 @@ class _Search:
         if not any(finding.severity is Severity.ERROR or finding.code in FAULTS for finding in findings):
             return []
         symptoms = Symptoms(self._estate, findings)
-        undone = restored.relaxations(symptoms, self._former, self._estate.required) if self._former else []
         # One error of input is at its own line, unless a declaration is misspelt. A large estate answers at once.
         may_be_elsewhere = len(findings) > 1 or findings[0].code in UNKNOWN_NAMES
         is_searched = bool(symptoms.samples) or (may_be_elsewhere and self._checks.is_small)
-        if len(undone) == 1 and (repair := self._verified(undone[0], findings)):
-            return [repair]
         if (before := self._checks.before) is None:
             return []
         self.removal = Removal(self._estate.topology, findings, self._checks, before)
-        if self._checks.is_exhausted or not (undone or is_searched):
+        if self._checks.is_exhausted or not is_searched:
             return []
         replay = Replay(self._checks, before, symptoms)
-        relaxations = [*undone, *(relaxations_for(symptoms, findings) if is_searched else ())]
+        relaxations = relaxations_for(symptoms, findings)
         likely = [relaxation for relaxation in relaxations if relaxation.tier is not Tier.GUESS]
         partial: list[tuple[int, Relaxation]] = []
         if repairs := self._complete(replay, likely, findings, partial):
@@ -163,8 +159,6 @@ class _Search:
                 partial.append((faults, relaxation))
 
     def _rivals(self, repair: Repaired, passing: Iterator[Relaxation], findings: Sequence[Finding]) -> list[Repaired]:
-        if repair.relaxation.tier is Tier.RESTORED:
-            return []
         self._passed = repair.relaxation
         rivals: dict[object, Repaired] = {}
         for relaxation in passing:
@@ -181,7 +175,7 @@ class _Search:
         before, after = self._checks.before, self._checks.in_full(relaxation.edits)
         if before is None or after is None or not after.improves_on(before):
             return None
-        if relaxation.tier is not Tier.RESTORED and after.routes < before.routes:
+        if after.routes < before.routes:
             return None
         # An unused filter is easy to remove, so it counts only if nothing else is wrong.
         main = [finding for finding in findings if finding.code in FAULTS or is_about_input(finding)] or findings

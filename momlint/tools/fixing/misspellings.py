@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import fields_of, phrases_in
-from momlint.base.spelling import is_misspelling, only_misspelt
+from momlint.base.spelling import WORD, is_misspelling, only_misspelt
 from momlint.findings import Finding
 from momlint.readers.inputs.opened import Opened
 
@@ -29,10 +31,19 @@ def misspelt_key(finding: Finding) -> tuple[str, str] | None:
 
 
 def misspelt_broker(finding: Finding, opened: Opened) -> tuple[str, str] | None:
-    """Return an undeclared broker that is used once, and the only declared one that is an edit away."""
+    """Return an undeclared broker that is used once, and the only declared one that is an edit away.
+
+    If the file has the undeclared spelling more often, the declaration is the mistake.
+    """
     if FaultTrait.UNDECLARED_BROKER not in fault_of(finding.phrase).traits:
         return None
     written = str(fields_of(finding.phrase)["name"])
     declared = {broker.id for loaded in opened.topologies if loaded.topology for broker in loaded.topology.brokers}
     meant = only_misspelt(written, declared)
-    return (written, meant) if meant else None
+    if meant is None:
+        return None
+    sources = (source for loaded in opened.topologies for source, _ in loaded.documents if source.file == finding.file)
+    words = Counter(WORD.findall(next((source.text for source in sources), "")))
+    own, others = set(WORD.findall(written)), set(WORD.findall(meant))
+    is_usual = sum(words[word] for word in own - others) > sum(words[word] for word in others - own) > 0
+    return None if is_usual else (written, meant)

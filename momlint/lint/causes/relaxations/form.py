@@ -21,8 +21,6 @@ class Tier(enum.IntEnum):
     Many edits of sound lines remove a finding too. So only a line that something marks as odd is called a cause.
     """
 
-    #: The base revision has that text.
-    RESTORED = 0
     #: A word is one slip from a word in use.
     TYPO = 1
     #: A line has no effect, such as a link in the wrong direction, or a finding names it.

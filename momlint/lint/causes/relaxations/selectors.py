@@ -112,7 +112,8 @@ class _Variants:
     def _is_only_one_named(self, rated: Rated, slot: Slot) -> bool:
         """Return whether a selector picks one of some siblings, which the other links never tell apart.
 
-        A file that has an entry for each sibling more probably lacks one. A link among the siblings does not count.
+        A file that has an entry for each sibling more probably lacks one. A link among the siblings must tell them
+        apart, so it is neither odd nor evidence.
         """
         if rated.entry.value("alternatives") is not None:
             return False
@@ -120,7 +121,7 @@ class _Variants:
         sibling = re.compile(re.escape(slot.before) + f"(?:{'|'.join(map(re.escape, values))})" + re.escape(slot.after))
         for entry in self._symptoms.estate.links:
             named = [any(sibling.fullmatch(name.text) for name in scalars_in(end)) for end in ends_of(entry)]
-            if entry is not rated.entry and named.count(True) == 1:
+            if named.count(True) == (2 if entry is rated.entry else 1):
                 return False
         return True
 
