@@ -8,15 +8,12 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.cli.checking.check import exit_code
 from momlint.model.topology.load import load_source
 from momlint.source import read_source
-from tests.reference.bridged import Reference
+from tests.reference.bridged import WARNINGS, Reference
 from tests.reference.bridged_comparison import RULE_CODES, check, is_undecided, kinds_of, text_of
 from tests.reference.bridged_flow import TooLarge, ends_of
 from tests.reference.bridged_generator import is_reduced
 from tests.reference.bridged_networks import spelt
 from tests.reference.bridged_topics import Renaming, link_filters
-
-#: The kinds of fault that only put a requirement in doubt.
-DOUBTS = {"partial-loss", "core-cut", "standby-leak", "standby-escape"}
 
 
 def _routes(document):
@@ -150,9 +147,9 @@ def _is_specified(document, key, leak):
 
 
 def exit_status(document, seed, report):
-    """With the default settings, a refuted requirement gives exit code 1."""
+    """With the default settings, a refuted requirement gives exit code 1. `WARNINGS` only put one in doubt."""
     is_refuted = any(requirement.state == "fails" for requirement in report.verdict.requirements)
-    is_refuted |= any(kinds_of(finding) - DOUBTS for finding in report.findings)
+    is_refuted |= any(kinds_of(finding) - WARNINGS for finding in report.findings)
     if not is_refuted:
         return None
     code = exit_code(report, "error")
