@@ -22,6 +22,8 @@ from momlint.lint.trials.running import Depth, Trials
 
 #: The search completes this many renames. It tries this many of the missed lines of each alone.
 _MAX_RENAMES, _MAX_MISSED = 2, 3
+#: It ends at this many explanations. A change with more has the same fault in many lines, and each has its finding.
+_MAX_EXPLANATIONS: Final = 5
 #: It combines this many of the most likely suspects in pairs.
 _MAX_PAIRED: Final = 4
 
@@ -81,7 +83,7 @@ class Search:
         explanations = self._round(frozenset(findings))
         remaining = frozenset(findings).difference(*(explanation.findings for explanation in explanations))
         repairs = [entry for entry in explanations if entry.remedy in (Remedy.UNDO, Remedy.COMPLETE)]
-        if remaining and repairs:
+        if remaining and 0 < len(repairs) < _MAX_EXPLANATIONS:
             # A loop ends a trial early, so the other mistakes show only without it.
             self._settled = tuple(hunk for repair in repairs for hunk in repair.hunks)
             explanations += self._round(remaining)
@@ -95,7 +97,7 @@ class Search:
             found.append(explanation)
             if explanation.remedy is not Remedy.PROMISE_LESS:
                 unrepaired -= explanation.findings
-            if not unrepaired:
+            if not unrepaired or len(found) == _MAX_EXPLANATIONS:
                 break
         found.sort(key=lambda entry: (entry.remedy not in (Remedy.UNDO, Remedy.COMPLETE), -len(entry.findings)))
         chosen, unexplained = [], findings

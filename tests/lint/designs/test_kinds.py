@@ -65,7 +65,6 @@ MISTAKES = {
     "leaves for gateways": (nats(LEAF % "[a, b, c], [a, b, c]"), 5, "from `leaf` to `gateway`"),
     "reversed leaf": (nats(GATEWAY % "b, c", LEAF % "b, a"), 6, "swap the ends"),
     "missing gateway": (nats(ROUTE % "a, b", ROUTE % "c, d"), 7, "there is no path"),
-    "repeated leaf": (nats(LEAF % "a, c", LEAF % "c, a"), 6, "MOM105"),
     "one direction": (nats("{from: a, to: c, kind: leaf}"), 5, "the server that dials first"),
     "filtered gateway": (nats('{between: [a, c], kind: gateway, topics: ["x.>"]}'), 5, "takes no `topics`"),
     "named connection": (nats("{between: [a, c], kind: leaf, connection: up}"), 5, "name the link with `id`"),
@@ -104,6 +103,13 @@ def test_one_mistake_gets_one_finding_at_its_line(name, run):
     assert f"--> topology.yaml:{line}:" in block
     assert part in block
     assert not verdict(check("topology.yaml")).startswith("Proved")
+
+
+def test_a_repeated_leaf_counts_like_any_other(run):
+    """Two servers that dial each other as leaf nodes form a cycle."""
+    cycle, repeat = faults(nats(LEAF % "a, c", LEAF % "c, a"), run)
+    assert "closes a cycle of leaf nodes" in cycle
+    assert repeat.startswith("warning[MOM105]")
 
 
 @pytest.mark.parametrize("link", [ROUTE, GATEWAY])

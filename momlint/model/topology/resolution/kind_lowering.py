@@ -114,12 +114,11 @@ class KindLowering:
         with_kind = [link for link in written if self._check.kind_of(link) is not None]
         lowered = {link.place: LoweredLink(link.place) for link in with_kind}
         by_product: dict[str, list[Link]] = {}
-        valid = self._check.valid_links(with_kind)
-        for link in _without_repeats(valid, self._check.entries):
+        for link in self._check.valid_links(with_kind):
             kind = self._check.kind_of(link)
             assert kind is not None
             by_product.setdefault(kind.product, []).append(link)
-        if len(valid) < len(with_kind):
+        if sum(map(len, by_product.values())) < len(with_kind):
             self._lose_links()
         for product, links in by_product.items():
             self._written = [with_valid_filters(self._context, self._syntax(product), link) for link in links]
@@ -254,24 +253,6 @@ class KindLowering:
             if first.code in _WITHOUT_LINK:
                 self._lose_links()
         return faults
-
-
-def _without_repeats(links: Sequence[Link], entries: Mapping[Place, LinkEntry]) -> Iterator[Link]:
-    """Omit each link without an id that says the same as an earlier one. It has a finding, and adds nothing."""
-    earlier: dict[frozenset[int], list[Link]] = {}
-    for link in links:
-        parallel = earlier.setdefault(frozenset((link.tail, link.head)), [])
-        if entries[link.place].id or not any(_is_repeat(link, other, entries) for other in parallel):
-            parallel.append(link)
-            yield link
-
-
-def _is_repeat(link: Link, parallel: Link, entries: Mapping[Place, LinkEntry]) -> bool:
-    if link.one_way != parallel.one_way or (link.one_way and link.tail != parallel.tail):
-        return False
-    own, other = entries[link.place], entries[parallel.place]
-    keys = (own.model_fields_set | other.model_fields_set) - {"between", "source", "target", "id"}
-    return all(getattr(own, key) == getattr(other, key) for key in keys)
 
 
 def _located(entry: LinkFilter, written: Link) -> LinkFilter:
