@@ -55,8 +55,8 @@ class _Confinement:
         self._entries = {topic.name: topic for topic in selected_entries(policy, outcomes.relay)}
         #: The brokers outside that have no finding yet. An internal step counts as the broker that it belongs to.
         self._outside = set()
-        for number, broker in enumerate(outcomes.relay.topology.brokers):
-            if broker.part_of is None and not policy.brokers.fits(broker.id, broker.tags, broker.site):
+        for number, declared in enumerate(outcomes.relay.topology.brokers):
+            if declared.part_of is None and not policy.brokers.fits(declared.id, declared.tags, declared.site):
                 self._outside.add(number)
         #: The clients of the selected topics at each broker outside.
         self._clients: dict[int, list[_Client]] = defaultdict(list)
