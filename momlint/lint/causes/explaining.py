@@ -39,7 +39,9 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     assert after is not None
     stranded = stranded_names(estate, findings)
     advice = _advice(relaxation, relaxation.instruction, after)
-    instruction = f"{relaxation.instruction} on line {relaxation.span.start.line}"
+    instruction = relaxation.instruction
+    if not relaxation.names_its_lines:
+        instruction += f" on line {relaxation.span.start.line}"
     edits, lead = as_text(estate.files, relaxation.edits), plainest_first(findings)[0]
     if not rivals and relaxation.tier.accuses:
         line = _labelled(relaxation, "the likely cause" if relaxation.proviso else "the cause")

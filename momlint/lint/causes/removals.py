@@ -58,6 +58,12 @@ class Removal:
         broken = [finding for finding in new if finding.meaning.affects_verdict and finding.code != "MOM805"]
         return next(iter(plainest_first(finding for finding in broken if not finding.meaning.is_about_repeats)), None)
 
+    def _missing_key(self) -> str:
+        """Return a further clause for a help if only some links have ``deduplicated``."""
+        if len({bool(link.deduplicated) for link in self._topology.links}) < 2:
+            return ""
+        return "; only some links have `deduplicated: true`, so check whether the others lack it"
+
     def reworded(self, findings: Mapping[int, Finding]) -> dict[int, Finding]:
         """Return the findings whose advice the check has confirmed or refuted, by the same index."""
         if self.after is None or not self.after.is_decided:
@@ -71,7 +77,7 @@ class Removal:
                 changed[index] = replace(finding, help=f"{instructions}; that breaks no requirement")
             else:
                 help_ = f"no safe fix was found; to {instructions} would cause {objection.code}: {objection.message}"
-                changed[index] = replace(finding, help=help_)
+                changed[index] = replace(finding, help=help_ + self._missing_key())
         if objection is None:
             removed = set(Comparison(list(findings.values()), self.after.faults).removed)
             gone = [index for index, finding in findings.items() if finding in removed]

@@ -61,6 +61,8 @@ class Relaxation(NamedTuple):
     changes_requirement: bool = False
     #: The same edit, if it is one of those to which MOM803 moves in every report.
     correction: NearMiss | None = None
+    #: Whether it edits several entries, whose lines the instruction lists.
+    names_its_lines: bool = False
 
     @property
     def line(self) -> tuple[str, int]:

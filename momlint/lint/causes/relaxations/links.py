@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from momlint.base.name_patterns import NamePattern
 from momlint.findings import Span
 from momlint.lint.causes.editing import Act, Edits, as_yaml, in_flow, scalars_in
+from momlint.lint.causes.relaxations.deduplication import DEDUPLICATES
 from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.relaxations.slots import Slots
 from momlint.lint.causes.symptoms import Fault
@@ -27,7 +28,6 @@ _SHARED_KEYS: Final = {
     Fault.DELAY: ("cost",),
 }
 _MAX_SIMILAR: Final = 2
-_DEDUPLICATES: Final = "the receiver drops a second copy"
 
 
 def ends_of(entry: WrittenNode) -> list[Node]:
@@ -59,7 +59,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
             tier = Tier.CONCESSION if is_usual else Tier.GUESS
             tier = tier.unless_odd(_is_usual(entry, symptoms, "deduplicated", "true"))
             if is_usual or estate.topology.tolerate is not None:
-                yield from rated.setting(tier, entry.node, "deduplicated", "true", _DEDUPLICATES)
+                yield from rated.setting(tier, entry.node, "deduplicated", "true", DEDUPLICATES)
 
 
 def _is_usual(entry: WrittenNode, symptoms: Symptoms, key: str, value: str | None) -> bool:

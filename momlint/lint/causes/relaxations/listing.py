@@ -6,7 +6,17 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from momlint.lint.causes.editing import DataEdit, Files
-from momlint.lint.causes.relaxations import brokers, cells, filters, links, numbers, selectors, spellings, syntaxes
+from momlint.lint.causes.relaxations import (
+    brokers,
+    cells,
+    deduplication,
+    filters,
+    links,
+    numbers,
+    selectors,
+    spellings,
+    syntaxes,
+)
 from momlint.lint.causes.relaxations.form import Relaxation
 from momlint.lint.causes.symptoms import Fault
 
@@ -16,7 +26,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.lint.causes.symptoms import Symptoms
 
-_KINDS: Final = (brokers, links, selectors, filters, numbers, cells)
+_KINDS: Final = (brokers, deduplication, links, selectors, filters, numbers, cells)
 
 
 def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding]) -> list[Relaxation]:
