@@ -299,11 +299,11 @@ def _confirmed(solver: str, proof: Proof, verdict: Verdict, reliance: str) -> st
         names[check].append(entry.name.replace("-", " "))
     has_whole_properties = not names[SolverCheck.PARTIAL] and (names[SolverCheck.WITNESS] or names[SolverCheck.SEARCH])
     if has_whole_properties and (others := names[SolverCheck.NONE]):
-        extent = f"all but {joined(others)}, which momlint proved without it"
+        extent = f"all but {joined(others)}, which {'is' if len(others) == 1 else 'are'} proved too"
     elif has_whole_properties and proof.decided_twice == proof.questions:
         return f"{solver} confirmed the result" + (f", but relied {reliance}." if reliance else ".")
     else:
-        extent = "part of the result, and one engine alone proved the rest"
+        extent = "part of the result, and the rest is proved too"
     return f"{solver} confirmed {extent}." + (f" {solver} relied {reliance}." if reliance else "")
 
 
