@@ -10,12 +10,11 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.name_patterns import substitute
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.label_slips import SlipIndex
 from momlint.model.topology.short_forms.cell_spellings import loose_forms
-from momlint.source.nodes import ScalarNode, SequenceNode
+from momlint.model.topology.written_nodes import label_place
 
 if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule, RuleLabel
@@ -99,7 +98,7 @@ def _of_broker(loaded: LoadedTopology, holder: _Holder, kind: str, label: str, m
     exception = f"except: [{{{kind}: {written}}}]"
     return Draft(
         "MOM113",
-        _label_place(loaded, holder, label),
+        label_place(loaded, holder.place, label),
         phrase("misspelt-label", kind=kind, label=label, broker=holder.name, meant=meant),
         f"write `{meant}`; if the {kind} is right, add `{exception}` to a selector that wants `{meant}`",
     )
@@ -108,7 +107,7 @@ def _of_broker(loaded: LoadedTopology, holder: _Holder, kind: str, label: str, m
 def _of_topic(loaded: LoadedTopology, holder: _Holder, label: str, meant: str) -> Draft:
     return Draft(
         "MOM113",
-        _label_place(loaded, holder, label),
+        label_place(loaded, holder.place, label),
         phrase("misspelt-topic-tag", label=label, topic=holder.name, meant=meant),
         f"write `{meant}`; if the tag is right, select `{label}` in some custom rule, or rename it",
     )
@@ -132,19 +131,8 @@ def _of_rules(
             holder = holders[meant][0]
             yield Draft(
                 "MOM205",
-                topology.place._replace(setting=(policy.file, label.span)),
+                topology.place.at_setting((policy.file, label.span)),
                 phrase("empty-rule-label", rule=policy.rule.id, why=why),
                 f"write `{meant}`; if the {label.kind} is right, disable the rule here with `per-file-ignores`",
                 related=[RelatedDraft(holder.place, f"`{holder.name}` has the {label.kind} `{meant}`")],
             )
-
-
-def _label_place(loaded: LoadedTopology, holder: _Holder, label: str) -> Place:
-    """Return the place of a label's text. For a tag, that is its item in the written list."""
-    written, match = loaded.origins.written(holder.place), loaded.origins.match_of(holder.place)
-    node = loaded.documents[written.document][1].find(written.path)
-    values = match.row.values if match and match.row else {}
-    for index, item in enumerate(node.items if isinstance(node, SequenceNode) else ()):
-        if isinstance(item, ScalarNode) and substitute(item.text, values) == label:
-            return holder.place._replace(path=(*holder.place.path, index), part="value")
-    return holder.place._replace(part="value")

@@ -271,7 +271,8 @@ def _labels(rule: Node) -> Iterator[RuleLabel]:
             for key in ("with", section, f"{kind}s"):
                 entry = node.get(key) if isinstance(node, MappingNode) else None
                 node = None if entry is None else entry.value
-            for item in node.items if isinstance(node, SequenceNode) else [node]:
+            items = node.items if isinstance(node, SequenceNode) else [node]
+            for item in items:
                 if isinstance(item, ScalarNode):
                     yield RuleLabel(section, kind, item.text, item.span)
 

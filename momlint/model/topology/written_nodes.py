@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from momlint.base.name_patterns import substitute
 from momlint.findings import Place
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
@@ -58,6 +59,16 @@ def written_values(loaded: LoadedTopology, *keys: str) -> Iterator[WrittenNode]:
 def value_place(entry: Place, key: str) -> Place:
     """Return the location of the value of a key in an entry."""
     return Place(entry.document, (*entry.path, key), "value")
+
+
+def label_place(loaded: LoadedTopology, key: Place, label: str) -> Place:
+    """Return the location of a label in the ``site`` or ``tags`` at `key`. For a tag, that is its item in the list."""
+    written, match = loaded.origins.written(key), loaded.origins.match_of(key)
+    values = match.row.values if match and match.row else {}
+    for index, _, item in _children(loaded.documents[written.document][1].find(written.path)):
+        if isinstance(item, ScalarNode) and substitute(item.text, values) == label:
+            return Place(key.document, (*key.path, index), "value")
+    return Place(key.document, key.path, "value")
 
 
 def _children(node: Node | None) -> Iterable[tuple[str | int, ScalarNode | None, Node]]:
