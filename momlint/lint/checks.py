@@ -181,9 +181,10 @@ def _empty_promises(loaded: LoadedTopology, options: Options) -> Iterator[Draft]
     """Yield the findings about the requirements that check nothing, or less than their author means."""
     topology = loaded.topology
     assert topology is not None
-    from momlint.model.topology.empty_values import find_empty_values
+    if any(source.file not in loaded.kinds for source, _ in loaded.documents):
+        from momlint.model.topology.empty_values import find_empty_values
 
-    yield from find_empty_values(loaded)
+        yield from find_empty_values(loaded)
     if topology.topics or topology.tolerate or topology.takeover:
         from momlint.model.topology.empty_requirements import find_empty_requirements
 
