@@ -21,9 +21,9 @@ remedy: >-
   Make the edit that the finding points to, such as a corrected word or direction. Otherwise widen a filter, raise a hop
   limit, add a link, or subscribe to the remapped topic.
 mend: >-
-  Corrects a misspelt word or a direction if only one such edit delivers the message. Otherwise it adds a filter. In
-  a broker's own files, it may also raise a hop limit, remove a deny entry, or make a link two-way. It never adds a link
-  or edits a requirement.
+  Corrects a misspelt word or a direction if only one such edit delivers the message. In a broker's own files, it may
+  also raise a hop limit, add a filter, remove a deny entry, or make a link two-way. It never adds a link or edits a
+  requirement.
   In a Compose or Kubernetes file, it also corrects a client's misspelt topic or queue.
 bad: |
   ==> edge.conf <==

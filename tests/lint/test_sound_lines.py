@@ -138,8 +138,9 @@ topics:
         CHAIN + '  "orders/#": {publishers: [yard], subscribers: [mine]}\n',
         CHAIN.replace("to: port,", "to: port, max_hops: 1,"),
         CHAIN.replace('port, topics: ["loads/#"]', 'port, topics: [{filter: loads/ore, deny: true}, "loads/#"]'),
+        CHAIN + '  "staff/#": {publishers: [mine], subscribers: [yard]}\n',
     ],
-    ids=["direction", "hop limit", "deny"],
+    ids=["direction", "hop limit", "deny", "filter"],
 )
 def test_fix_does_not_undo_a_statement(mistake, run):
     write({"topology.yaml": mistake})

@@ -122,7 +122,7 @@ class BridgedFixer:
             for candidate in pool
             if candidate.is_safe or key_of(state.findings[candidate.finding]) not in left
         ]
-        if self._is_ambiguous or any(code == UNDELIVERED for code, *_ in left):
+        if self._is_ambiguous:
             pool = [candidate for candidate in pool if state.findings[candidate.finding].code != UNDELIVERED]
         if not pool or loaded.topology is None:
             return None

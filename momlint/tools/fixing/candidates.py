@@ -99,7 +99,8 @@ def candidates(loaded: LoadedTopology, findings: Sequence[Finding]) -> list[Cand
         propose = _OF_CODE.get(finding.code)
         if propose is not None:
             proposed += list(propose(sites, number, finding))[:MAX_CANDIDATES]
-    if any(finding.code == "MOM803" for finding in findings):
+    # A topology file states both the links and the requirements, so either may be wrong. Only a root cause shows which.
+    if loaded.configuration is not None and any(finding.code == "MOM803" for finding in findings):
         proposed += list(sites.for_reach(findings))[:MAX_CANDIDATES]
     # Several findings may lead to the same edits. Keep the candidate of the first such finding.
     return list({candidate.steps: candidate for candidate in reversed(proposed)}.values())[::-1]
@@ -208,8 +209,7 @@ class Sites:
                 if self.relay.topology.links[change.arc.link].id in self._unmodelled:
                     return None
                 site = self.site(change.arc, change.place)
-                # In a topology file, a direction, a `deny` or a hop limit states the design.
-                if change.kind != "filter" and not self._is_configuration(site):
+                if not self._is_configuration(site):
                     return None
                 match change.kind:
                     case "hops":
@@ -234,7 +234,7 @@ class Sites:
     def _is_configuration(self, site: EditSite) -> bool:
         """Return whether a location is in the files of a broker, and not in a topology file."""
         is_topology = any(source.file == site.file for source, _ in self.loaded.documents)
-        return self.loaded.configuration is not None and (site.file in self.loaded.kinds or not is_topology)
+        return site.file in self.loaded.kinds or not is_topology
 
 
 # Candidates by rule

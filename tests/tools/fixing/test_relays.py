@@ -189,15 +189,6 @@ def test_limits_are_lowered() -> None:
 
 
 FILTERS = {
-    "missing filter": (
-        'links: [{from: a, to: b, topics: [{filter: "plant/#"}]}]\n',
-        'links: [{from: a, to: b, topics: [{filter: "plant/#"}, {filter: alarm/+}]}]\n',
-    ),
-    "missing filter in block style": (
-        'links:\n  - from: a\n    to: b\n    topics:\n      - filter: "plant/#"  # from the plant\n',
-        'links:\n  - from: a\n    to: b\n    topics:\n      - filter: "plant/#"  # from the plant\n'
-        "      - {filter: alarm/+}\n",
-    ),
     "wrong direction": (
         "links:\n  - {from: b, to: a, id: up}  # upwards\n",
         "links:\n  - {from: a, to: b, id: up}  # upwards\n",

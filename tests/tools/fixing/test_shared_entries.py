@@ -31,7 +31,7 @@ def fixed(run: Run, text: str) -> str:
 @pytest.mark.parametrize(
     ("text", "old", "new"),
     [
-        (SALES + 'links: [{from: "shop-*", to: hub, topics: [alarm]}]', "[alarm]", "[alarm, {filter: sales/x}]"),
+        (SALES + 'links: [{from: "shop-*", to: hub, topics: [saels/x]}]', "saels", "sales"),
         (SALES + 'links: [{from: hub, to: "shop-*"}]', 'from: hub, to: "shop-*"', 'from: "shop-*", to: hub'),
     ],
     ids=["filter", "direction"],
@@ -44,7 +44,7 @@ def test_an_edit_that_only_some_matches_need_is_refused(run: Run) -> None:
     text = SHOPS + SALES.replace("shop-*", "shop-1*") + 'links: [{from: "shop-*", to: hub, topics: [alarm]}]\n'
     Path("topology.yaml").write_text(text)
     ran = run("fix", "topology.yaml")
-    assert "shared entry" in ran.out + ran.err
+    assert "MOM803 was not fixed" in ran.out + ran.err
     assert Path("topology.yaml").read_text() == text
 
 

@@ -97,14 +97,6 @@ class TopologyWriter(Writer):
         if missing:
             self.patches.change_items(link, (), {len(link.children) // 2 - 1: missing})
 
-    def add_filter(self, site: EditSite, filter_: str) -> None:
-        """Append a filter to the `topics` of a link."""
-        filters = self.link(site).get("topics")
-        if filters is None or not isinstance(filters.value, SequenceNode):
-            raise self.unsupported(site)
-        last = len(filters.value.children) - 1
-        self.patches.change_items(filters.value, (), {last: [f"{{filter: {yaml_name(filter_)}}}"]})
-
     def move_before(self, site: EditSite, other: EditSite) -> None:
         """Move a single-line filter above another filter of the same link."""
         filters = self.link(site).get("topics")
