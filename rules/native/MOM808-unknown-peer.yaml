@@ -30,6 +30,10 @@ verdict:
       doubts: [links, internal-routing]
     others-declared:  # A binding has an undeclared end.
       doubts: [delivery, internal-routing]
+    remote-topics-not-created:  # The target may create them itself.
+      doubts: [links, delivery]
+      link: doubted
+      condition: connect
     remotes-share-account:  # The hub refuses one of the two.
       doubts: [links, delivery]
       link: doubted

@@ -8,8 +8,10 @@ facts.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import NamedTuple
 
+from momlint.base.loading import load
 from momlint.model.facts.client_options import ClientOption
 from momlint.model.facts.clients import ClientGrant, ClientProtocol, Direction, Filters, NameKind
 from momlint.model.facts.inlets import Inlet
@@ -75,6 +77,34 @@ class ClientSession(NamedTuple):
     fault: SettingsFault | None = None
     routing_keys: tuple[ApplicationUse, ...] = ()
     transactional_id: ApplicationUse | None = None
+
+
+class LinkSession(NamedTuple):
+    """A session that the route with the id `route` needs at the node with the key `node`, as a mirror's flow does."""
+
+    route: str
+    node: str
+    session: ClientSession
+    #: Whether it reads or writes the route's messages. It is empty for a session that only supports the route.
+    direction: Direction = ""
+    #: Whether it only creates the topics at its node, so that the messages may arrive without it.
+    only_creates: bool = False
+
+
+def link_sessions(broker: Broker) -> list[LinkSession]:
+    """Return the sessions of a broker's routes. Only a broker whose nodes run elsewhere has any."""
+    hook = broker.family.sessions
+    return [*load(hook)(broker)] if hook and broker.shares_nodes else []
+
+
+def as_client(broker: Broker) -> Broker:
+    """Return the owner of a broker's sessions. It has its own id, because other rules resolve its addresses."""
+    return replace(broker, id=client_id_of(broker.id))
+
+
+def client_id_of(broker: str) -> str:
+    """Return the id under which the addresses of a broker's sessions are resolved."""
+    return f"{broker}#client"
 
 
 class Application(NamedTuple):

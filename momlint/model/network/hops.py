@@ -13,12 +13,18 @@ from itertools import chain
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.network.network import Link, Network
 from momlint.model.network.outcomes import ConditionOutcome, LinkTo
+from momlint.model.network.rights import RouteVia
 
 _SEVERITY = {Standing.MET: 0, Standing.ASSUMED: 1, Standing.BROKEN: 2}
 _UNKNOWN_END = tuple(
     ConditionOutcome(condition, Standing.ASSUMED, "the input does not show the broker at the other end")
     for condition in Condition
     if condition is not Condition.FILTER
+)
+#: The conditions that the sessions of a link leave open.
+_BESIDES_SESSIONS = tuple(
+    ConditionOutcome(condition, Standing.ASSUMED, "momlint does not prove this for the clusters of a mirror")
+    for condition in (Condition.START, Condition.PERMISSION, Condition.ACCEPT)
 )
 _INTERNAL = tuple(
     ConditionOutcome(condition, Standing.MET, "the link stays inside one broker")
@@ -85,8 +91,11 @@ class HopOutcomes:
         # Gather the outcomes of the brokers, then those of the addresses in use, then those of the link's settings.
         outcomes = [*self._outcomes.get((owner, None), ())]
         has_address = bool(route.local.addresses or route.remote.addresses)
-        for node in (link.tail, link.head, *(link.alternatives if with_standbys else ())):
-            outcomes += self._of_node(node, has_address=has_address)
+        if link.owner.shares_nodes and (of_sessions := self._outcomes.get((owner, RouteVia(route.id, None)))):
+            outcomes += (*of_sessions, *_BESIDES_SESSIONS)
+        else:
+            for node in (link.tail, link.head, *(link.alternatives if with_standbys else ())):
+                outcomes += self._of_node(node, has_address=has_address)
         of_addresses: list[ConditionOutcome] = []
         for end in (route.local, route.remote):
             if end.addresses:

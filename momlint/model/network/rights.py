@@ -84,6 +84,8 @@ class Login(NamedTuple):
     refusing_rule: RefusingRule | None = None
     #: The route that forwards nothing for lack of rights, although it keeps its filters for another address.
     stops: RouteVia | None = None
+    #: Why the user may have a right that the grants refuse, as a clause that follows "unless".
+    doubt: str = ""
 
     def extent(self, need: RequiredRight) -> Extent:
         """Return how much of a need the grants allow."""

@@ -24,7 +24,6 @@ from momlint.model.network.applications import (
     ApplicationUse,
     ClientSession,
     SessionRefusal,
-    SettingsFault,
 )
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
@@ -33,18 +32,12 @@ from momlint.model.network.outcomes import ConditionOutcome
 from momlint.model.network.rights import Login
 from momlint.readers.checks.certainty import OTHER_ADDRESS, OTHER_MEMBER, doubt_about, doubted, graded
 from momlint.readers.checks.client_addresses import Attempt, are_fixed, dialled_members
-from momlint.readers.checks.hops.advertising import with_advertised
-from momlint.readers.checks.hops.clients import blaming_port, judge_client
 from momlint.readers.checks.hops.remote import Remotes
+from momlint.readers.checks.hops.sessions import attempts_of, best_outcomes, settings_problem, unusable
 from momlint.readers.checks.hops.starting import start_for_clients
 from momlint.readers.checks.misspelt_names import with_near_misses
 
 _OF_CONNECTIONS: Final = (Condition.CONNECT, Condition.LOGIN)
-_OF_HIDDEN_ADDRESS: Final[Sequence[ConditionOutcome]] = [
-    ConditionOutcome(condition, Standing.ASSUMED, "the address is hidden") for condition in _OF_CONNECTIONS
-]
-#: From the best outcome to the worst.
-_PREFERENCE: Final = (Standing.MET, Standing.ASSUMED, Standing.BROKEN)
 
 
 class ApplicationResults(NamedTuple):
@@ -102,7 +95,7 @@ class _Judge:
                     self.problems[position], *self._pairing_doubts(application, session), doubt
                 )
         for slip in application.slips:
-            problem = _settings_problem(application.owner, slip)
+            problem = settings_problem(application.owner, slip)
             message = phrase("client-setting-slips", client=application.name, why=slip.why)
             self.problems.append(replace(problem, message=message, data={"client": application.name}))
         return hops
@@ -120,8 +113,7 @@ class _Judge:
         owner = application.owner
         hop = ClientHop(application.name, location_of(owner, session.at), is_observer=application.is_observer)
         ports, attempts = self._connect(application, session)
-        outcomes = min((attempt.outcomes for attempt in attempts), key=_worst_rank, default=_OF_HIDDEN_ADDRESS)
-        outcomes = [_unusable(owner, session.fault)] if session.fault else outcomes
+        outcomes = [unusable(owner, session.fault)] if session.fault else best_outcomes(attempts)
         self._report_refusing_members(application, attempts)
         hop = hop._replace(conditions=tuple(self._conditions(application, outcomes)), protocol=session.protocol)
         login_locations = (connection.login_at for connection in session.connections)
@@ -250,23 +242,16 @@ class _Judge:
         if not session.connections:
             only = self._only_broker(session)
             return ({} if only is None else {only: None}), []
-        attempts = []
         ports: dict[Broker, int | None] = {}
-        owner = application.owner
         moves_messages = bool(session.routing_keys) or application.name in self._network.peers.manifest.client_queues
         needs_messages = session.is_bound or (moves_messages and len(application.sessions) == 1)
-        remotes = [self._remotes.of(owner, entry.address)._replace(party="client") for entry in session.connections]
-        for connection, remote in zip(session.connections, remotes, strict=True):
-            outcomes = judge_client(owner, session.protocol, connection, remote, needs_messages=needs_messages)
-            outcomes = [_with_login_doubt(outcome, session.login_doubt) for outcome in outcomes]
-            outcomes = with_advertised(outcomes, owner, connection, remote, self._remotes)
-            attempts.append([blaming_port(outcome, owner, connection) for outcome in outcomes])
+        attempts = attempts_of(application.owner, session, self._remotes, needs_messages=needs_messages)
+        for _, remote, _ in attempts:
             if remote.broker is not None and session.protocol in remote.broker.family.client_protocols:
                 # A broker that it reaches on several ports may treat it differently on each.
                 ports[remote.broker] = remote.port if ports.get(remote.broker, remote.port) == remote.port else None
-        tried = [*map(Attempt, session.connections, remotes, attempts)]
-        accepting = {attempt.remote.broker for attempt in tried if attempt.may_work}
-        return dict(sorted(ports.items(), key=lambda item: item[0] not in accepting)), tried
+        accepting = {attempt.remote.broker for attempt in attempts if attempt.may_work}
+        return dict(sorted(ports.items(), key=lambda item: item[0] not in accepting)), attempts
 
     def _only_broker(self, session: ClientSession) -> Broker | None:
         """Return the broker behind a hidden address, if only one cluster serves its protocol."""
@@ -323,21 +308,6 @@ def _condition(outcome: ConditionOutcome) -> ClientCondition:
     return ClientCondition(condition, standing, reason, outcome.location, outcome.problem, outcome.unshown)
 
 
-def _unusable(owner: Broker, fault: SettingsFault) -> ConditionOutcome:
-    problem = _settings_problem(owner, fault)
-    return ConditionOutcome(Condition.CONNECT, Standing.BROKEN, fault.why, owner, fault.at, problem)
-
-
-def _settings_problem(owner: Broker, fault: SettingsFault) -> Problem:
-    return graded(Problem("MOM808", fault.at.span, fault.why, fault.advice, file=owner.file_of(fault.at)), fault.doubt)
-
-
-def _with_login_doubt(outcome: ConditionOutcome, doubt: str) -> ConditionOutcome:
-    if outcome.condition is not Condition.LOGIN or outcome.problem is None:
-        return outcome
-    return outcome._replace(problem=doubted(outcome.problem, doubt))
-
-
 def _routing_keys(owner: Broker, session: ClientSession, account: Account) -> tuple[ClientName, ...]:
     """Return the routing keys of a session, or none unless the bindings of one exchange decide on all of them."""
     exchanges = {use.name for use in session.uses if use.kind == "exchange"}
@@ -360,10 +330,6 @@ def _options(session: ClientSession, account: Account) -> tuple[ClientOption, ..
 
 def _is_alternative(other: ClientHop, refused: ClientHop) -> bool:
     return other.is_reached and other.protocol == refused.protocol and refused.node in ("", other.node)
-
-
-def _worst_rank(outcomes: Sequence[ConditionOutcome]) -> int:
-    return max(_PREFERENCE.index(outcome.standing) for outcome in outcomes)
 
 
 def _required_queue(use: ApplicationUse, hop: ClientHop, account: Account) -> ClientName:

@@ -150,12 +150,12 @@ def _grouped(
     servers = [server for candidate in collected.candidates for server in candidate.servers]
     cluster_peers = resolve_clusters(servers, endpoints, pipelines=True)
     if any(server.placement for server in servers):
+        from momlint.readers.inputs.clients.mirrors import with_mirror_paths
         from momlint.readers.inputs.paths.members import with_member_paths
         from momlint.readers.inputs.paths.repository import Repository
 
-        cluster_peers = with_member_paths(
-            cluster_peers, servers, Repository([*collected.projects.values()], kinds, claims)
-        )
+        repository = Repository([*collected.projects.values()], kinds, claims)
+        cluster_peers = with_mirror_paths(with_member_paths(cluster_peers, servers, repository), servers, repository)
 
     # Find the slots that the addresses connect.
     peers = _with_claimed_peers(peers, kinds, claimed)

@@ -26,7 +26,9 @@ _SYSTEM_PATH: Final = re.compile(
 )
 #: A program that may prepare files before it starts the broker. The images' own entrypoints do not.
 _START_SCRIPT: Final = re.compile(r"(?!docker-entrypoint\.sh$)(?:.*\.(?:sh|bash|py)|.*entrypoint.*|(?:ba|a)?sh|.*\$.*)")
-_SERVER_SCRIPT: Final = re.compile(r"(?:^|/)(?:kafka-server-start|start-kafka|scripts/kafka/run)\.sh$")
+_SERVER_SCRIPT: Final = re.compile(
+    r"(?:^|/)(?:kafka-server-start|(?:connect|kafka)-mirror-maker|start-kafka|scripts/kafka/run)\.sh$"
+)
 _CONFIG_FOLDERS: Final = ("conf", "etc", "etc-override")
 _STAND_IN: Final = re.compile(
     r"[<>{}*]|\.\.\."  # <password>, {{ password }}, ****, abc...

@@ -10,7 +10,7 @@ from momlint.base.spelling import is_near
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.locations import At, Token
 from momlint.model.network.passwords import Password
-from momlint.model.network.users import User, UserList
+from momlint.model.network.users import Credentials, User, UserList
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.container_files import is_stand_in, may_change_files
 from momlint.readers.products.properties_syntax import property_values
@@ -31,6 +31,10 @@ _SASL_MODULES: Final = tuple(
     f"org.apache.kafka.common.security.{name}LoginModule"
     for name in ("plain.Plain", "scram.Scram", "oauthbearer.OAuthBearer")
 )
+#: Whether each of Kafka's security protocols uses TLS.
+USES_TLS: Final = {"PLAINTEXT": False, "SASL_PLAINTEXT": False, "SSL": True, "SASL_SSL": True}
+#: Matches ``username="orders"``, also with escaped quotes. The groups are the option, the quote and the value.
+_JAAS_OPTION: Final = re.compile(r"""\b(username|password) ?= ?\\?(["'])(.*?)\\?\2""")
 
 
 class LoginModule(NamedTuple):
@@ -63,6 +67,30 @@ def shown_secret(broker: BrokerView, value: Token) -> str | None:
 def is_clear(text: str) -> bool:
     """Return whether a text is a user name or a password as the broker uses it."""
     return not (text.startswith("ENC(") or unknown_names(text) or is_stand_in(text))
+
+
+def shown(text: str | None) -> str | None:
+    """Return a client's user name or password, or None if it is a placeholder, a dummy value or encrypted.
+
+    A value in quotes also gives None, because only some applications remove the quotes.
+    """
+    return text if text and is_clear(text) and text[0] not in "\"'" else None
+
+
+def login_in_entry(text: str) -> Credentials:
+    """Return the login that a client sends with this ``sasl.jaas.config``."""
+    if _is_malformed_entry(text):
+        return Credentials(is_malformed=True)
+    options = {name: value for name, _, value in _JAAS_OPTION.findall(text)}
+    return Credentials(shown(options.get("username")), shown(options.get("password")))
+
+
+def _is_malformed_entry(text: str) -> bool:
+    """Return whether a JAAS entry with a user name or a password cannot be parsed, or lacks the other."""
+    options = set(re.findall(r"\s(username|password)\s*=", text))
+    if not options or not text[:1].isalpha() or unknown_names(_JAAS_OPTION.sub("", text)):
+        return False
+    return not is_login_entry(text) or (len(options) == 1 and text.startswith("org.apache.") and "OAuth" not in text)
 
 
 def login_modules(login_config: File, domain: str) -> list[LoginModule]:

@@ -52,6 +52,10 @@ def _broker_outcomes(broker: Broker, remotes: Remotes) -> Iterator[tuple[Subject
         from momlint.readers.checks.hops.permitting import permission_outcomes
 
         yield from permission_outcomes(broker, remotes)
+    if broker.shares_nodes:
+        from momlint.readers.checks.hops.link_sessions import session_outcomes
+
+        yield from session_outcomes(broker, remotes)
     for connection in broker.connections:
         if connection.peer:
             for outcome in _connection_outcomes(broker, connection, remotes.learnt(broker, connection)):

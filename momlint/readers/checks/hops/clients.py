@@ -28,6 +28,9 @@ _WORDING: Final = {
     Mismatch.SERVICE_DISABLED: RefusalWording(
         phrase("service-disabled"), "enable the plugin for the client's protocol on that broker"
     ),
+    Mismatch.CERTIFICATE_REQUIRED: RefusalWording(
+        phrase("client-certificate-required"), "give the client a certificate and its key"
+    ),
     Mismatch.NO_USERS: RefusalWording(
         phrase("listener-without-users"), "give the listener a password file, and log in as one of its users"
     ),
@@ -75,7 +78,6 @@ def judge_client(
     sole = _sole_listener(remote.broker, services) if remote.port is None else remote.listener
     connection = connection._replace(
         service=next((service for service in services if sole and service in sole.services), services[0]),
-        has_certificate=connection.has_certificate or None,
         logins=tuple(login for stated in connection.logins for login in _possible_logins(stated)),
         wording={**_wording(None if address is None else address.port), **connection.wording},
     )

@@ -36,7 +36,7 @@ def permission_outcomes(broker: Broker, remotes: Remotes) -> Iterator[tuple[Subj
     for login, needs in refused.values():
         problem = _problem(login, needs, broker.file_of(login.at))
         if login.is_fatal:  # Otherwise the link works, and the owner may mean to withhold those messages.
-            problem = graded(problem, doubt_about([broker, *remotes.running(login.peer)]))
+            problem = graded(problem, doubt_about([broker, *remotes.running(login.peer)]), login.doubt)
         outcome = ConditionOutcome(Condition.PERMISSION, Standing.BROKEN, problem.message, broker, login.at)
         if login.stops is None:
             outcome = outcome._replace(problem=problem)

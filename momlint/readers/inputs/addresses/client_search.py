@@ -99,13 +99,18 @@ class ClientSearch(Search[ClientEnd, BrokerEndpoint]):
     def _meant(self, dial: Dial[ClientEnd], host: str) -> list[BrokerEndpoint]:
         """Return the brokers that are deployed with a client whose address leads to none."""
         client = dial.source
+        is_local = is_loopback(host) or host in DOCKER_HOST
+
+        def may_be_meant(broker: BrokerEndpoint) -> bool:
+            return is_local or broker not in client.other_brokers
+
         if not client.is_in_kubernetes:
-            own = self._nearest(dial, [("slot", client.slot)])
-            return own or self._nearest(dial, [("attached", network) for network in client.networks])
+            own = self._nearest(dial, [("slot", client.slot)], may_be_meant)
+            return own or self._nearest(dial, [("attached", network) for network in client.networks], may_be_meant)
         name, namespace = service_of(host, client.namespace)
         missed: list[Hashable] = [("missed", network, host) for network in client.networks]
         for keys in (missed, [("namespace", namespace)], [("service", name)], ["pod"]):
-            brokers = self._nearest(dial, keys, lambda broker: bool(broker.namespaces))
+            brokers = self._nearest(dial, keys, lambda broker: bool(broker.namespaces) and may_be_meant(broker))
             if brokers := self._related(client, namespace, brokers):
                 return brokers
         return []

@@ -17,6 +17,7 @@ from itertools import pairwise
 
 from momlint.base.hosts import is_loopback
 from momlint.model.network.addresses import Address, read_address
+from momlint.model.network.applications import client_id_of
 from momlint.model.network.locations import TOP
 from momlint.model.network.peers import PeerKey, Resolution
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
@@ -48,7 +49,26 @@ def resolve_clusters(
             if resolution.kind in ("service", "private")
             or (resolution.kind == "found" and _is_near(source, by_id[resolution.targets[0]], key[1]))
         }
+    exact = AddressIndex(servers)
+    for mirror in others:
+        if mirror.broker.shares_nodes and not runs_in_container(mirror):
+            peers[mirror].update(_of_sessions(mirror, exact, by_id))
     return peers
+
+
+def runs_in_container(endpoint: BrokerEndpoint) -> bool:
+    """Return whether the files show the networks of a server or a mirror, so that the rules for clients apply."""
+    return endpoint.service is not None and endpoint.service.container.platform in ("docker", "kubernetes")
+
+
+def _of_sessions(
+    mirror: BrokerEndpoint, index: AddressIndex, servers: Mapping[str, BrokerEndpoint]
+) -> Iterator[tuple[PeerKey, Resolution]]:
+    """Yield the servers and ports that the sessions of a mirror reach, if the files do not show where it runs."""
+    source = replace(mirror, broker=replace(mirror.broker, addresses=mirror.broker.clusters, clusters=()))
+    for (_, host, port), resolution in index.peers(source).items():
+        if resolution.kind in ("found", "closed") and _is_near(mirror, servers[resolution.targets[0]], host):
+            yield (client_id_of(mirror.broker.id), host, port), resolution
 
 
 def _addresses(source: BrokerEndpoint) -> Iterator[Address]:
@@ -83,8 +103,10 @@ def file_edges(servers: Sequence[BrokerEndpoint]) -> Iterator[tuple[str, str]]:
 
 def used_slots(sources: Collection[BrokerEndpoint], peers: ClusterPeers) -> set[str]:
     """Return the projects and standalone files that have a server which a mirror among the `sources` reaches."""
-    mirrors = (source for source in sources if source.broker.shares_nodes)
-    targets = {
-        target for mirror in mirrors for resolution in peers.get(mirror, {}).values() for target in resolution.targets
-    }
+    targets: set[str] = set()
+    for mirror in (source for source in sources if source.broker.shares_nodes):
+        for (caller, _, _), resolution in peers.get(mirror, {}).items():
+            # The address of a session may only be meant for its target.
+            if caller == mirror.broker.id:
+                targets.update(resolution.targets)
     return {server.slot for server in peers if server.broker.id in targets} if targets else set()

@@ -179,6 +179,8 @@ class ClientEnd(NetworkEnd):
     application: Application
     place: ProjectLocation
     namespace: str
+    #: The brokers that a host name without a broker cannot mean, because the client uses them for something else.
+    other_brokers: Collection[BrokerEndpoint] = frozenset()
 
     @property
     def is_in_kubernetes(self) -> bool:

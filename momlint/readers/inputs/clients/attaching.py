@@ -10,16 +10,12 @@ import os
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
 from momlint.base.hosts import CLUSTER_NETWORK
 from momlint.findings.census import CensusEntry
-from momlint.model.network.addresses import Address
-from momlint.model.network.peers import PeerKey, Resolution
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.reachability import Placement
-from momlint.readers.inputs.addresses.dials import Dial, Purpose
 from momlint.readers.inputs.addresses.endpoints import (
     BrokerEndpoint,
     ClientEnd,
@@ -29,8 +25,8 @@ from momlint.readers.inputs.addresses.endpoints import (
 )
 from momlint.readers.inputs.addresses.places import place_of
 from momlint.readers.inputs.addresses.resolving import AddressIndex
-from momlint.readers.inputs.clients.outcomes import ELSEWHERE, NOT_STARTED, AddressOutcome, entry_of, outcome_of
-from momlint.readers.inputs.clients.pairing import pairing_doubt
+from momlint.readers.inputs.clients.outcomes import ELSEWHERE, NOT_STARTED, entry_of
+from momlint.readers.inputs.clients.reaches import Reach, advertised_by, advertised_reaches, reaches_of
 from momlint.readers.inputs.clients.reading import applications_of, client_projects, containers_of
 from momlint.readers.inputs.clients.surroundings import Neighbourhoods
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate
@@ -39,19 +35,7 @@ from momlint.readers.inputs.paths.refining import NetworkPaths
 from momlint.readers.inputs.paths.repository import Repository
 from momlint.readers.products.identification import broker_distribution
 
-
-class _Reach(NamedTuple):
-    """One answer to an address of a client. The first three fields are as in `DeployedClient.reaches`."""
-
-    session: int
-    key: PeerKey | None
-    resolution: Resolution
-    outcome: AddressOutcome
-    #: A broker of the project that checks the connection, if there is one.
-    broker: NetworkEnd | None
-
-
-_Reaches = dict[ClientEnd, list[_Reach]]
+_Reaches = dict[ClientEnd, list[Reach]]
 
 
 def with_clients(
@@ -71,10 +55,10 @@ def with_clients(
     repository = Repository([*collected.projects.values()], kinds, claims)
     paths = NetworkPaths(brokers, repository)
     index = AddressIndex(brokers, claims=claims, services=clients, hosts=hosts, with_path=paths.with_path)
-    reaches = {client: [*_reaches(client, index, repository)] for client in clients}
-    if advertised := _advertised(brokers):
+    reaches = {client: [*reaches_of(client, index, repository)] for client in clients}
+    if advertised := advertised_by(brokers):
         for client, own_reaches in reaches.items():
-            own_reaches.extend([*_advertised_reaches(client, own_reaches, advertised, index)])
+            own_reaches.extend([*advertised_reaches(client, own_reaches, advertised, index)])
     uses = _by_source(reaches, collected, workspace)
     attached = [_clients_of(deployment, uses) for deployment in deployments]
 
@@ -109,7 +93,7 @@ def _stopped_broker_remainders(reaches: _Reaches, repository: Repository) -> Ite
             yield Deployment(fault.file, (fault.file,), unloaded=(fault,), is_remainder=True)
 
 
-def _unanswered_hosts(reaches: Sequence[_Reach]) -> Iterator[str]:
+def _unanswered_hosts(reaches: Sequence[Reach]) -> Iterator[str]:
     """Yield the hosts of each session of a client that reaches no broker."""
     answered = {reach.session for reach in reaches if reach.broker}
     for reach in reaches:
@@ -178,58 +162,6 @@ def _stopped(projects: Mapping[Package, Project], workspace: Workspace) -> Itera
                 yield entry_of(application, project, [NOT_STARTED])
 
 
-def _reaches(client: ClientEnd, index: AddressIndex, repository: Repository) -> Iterator[_Reach]:
-    """Resolve each address of a client. A session without a known address dials a hidden one."""
-    for number, session in enumerate(client.application.sessions):
-        addresses = (connection.address for connection in session.connections)
-        known = [address for address in addresses if address is not None and not address.unknown]
-        for address in known or [Address("", "", None, session.at, unknown=True)]:
-            dial = Dial(client, address, Purpose.CLIENT, session.protocol)
-            key = (client.application.owner.id, address.host, address.port) if known else None
-            for answer in index.resolve(dial):
-                resolution = answer.resolution
-                outcome = outcome_of(dial, answer, repository, implies_broker=not session.connections)
-                is_attached = resolution.targets or (resolution.kind == "declared" and answer.ends)
-                broker = answer.ends[0] if is_attached else None
-                if broker and (doubt := pairing_doubt(client, broker, repository.claims.workspace)):
-                    resolution = resolution._replace(doubt=doubt)
-                yield _Reach(number, key, resolution, outcome, broker)
-
-
-def _advertised(brokers: Sequence[BrokerEndpoint]) -> Mapping[Hashable, list[Address]]:
-    """Return the addresses that the brokers advertise, by their project and the name of the listener."""
-    advertised: dict[Hashable, list[Address]] = defaultdict(list)
-    for broker in brokers:
-        if broker.packaged is None:
-            continue
-        for listener in broker.packaged.listeners:
-            if (address := listener.advertised) and address.host and not address.unknown:
-                advertised[broker.home, listener.name].append(address)
-    return advertised
-
-
-def _advertised_reaches(
-    client: ClientEnd, reaches: Sequence[_Reach], advertised: Mapping[Hashable, list[Address]], index: AddressIndex
-) -> Iterator[_Reach]:
-    """Resolve the addresses to which the listeners at a client's own addresses may send it."""
-    known = {(reach.broker.home, reach.key) for reach in reaches if reach.broker}
-    for reach in reaches:
-        broker = reach.broker
-        if reach.key is None or not isinstance(broker, BrokerEndpoint) or broker.packaged is None:
-            continue
-        owner, _, outer_port = reach.key
-        port = dict(reach.resolution.forwarded).get(outer_port or 0, outer_port)
-        protocol = client.application.sessions[reach.session].protocol
-        names = (listener.name for listener in broker.packaged.listeners if listener.port == port)
-        for address in advertised.get((broker.home, next(names, None)), ()):
-            if (broker.home, key := (owner, address.host, address.port)) in known:
-                continue
-            known.add((broker.home, key))
-            for answer in index.resolve(Dial(client, address, Purpose.CLIENT, protocol, is_learnt=True)):
-                if answer.resolution.targets and answer.ends[0].home is broker.home:
-                    yield reach._replace(key=key, resolution=answer.resolution)
-
-
 def _by_source(reaches: _Reaches, collected: CollectedBrokers, workspace: Workspace) -> dict[Hashable, _Reaches]:
     """Group the answers by the package or the standalone file of their broker."""
     candidates: dict[NetworkEnd, DeploymentCandidate] = {
@@ -273,7 +205,7 @@ def _clients_of(deployment: Deployment, uses: Mapping[Hashable, _Reaches]) -> _R
     return clients
 
 
-def _entry(client: ClientEnd, inside: Sequence[_Reach], reaches: Sequence[_Reach]) -> CensusEntry:
+def _entry(client: ClientEnd, inside: Sequence[Reach], reaches: Sequence[Reach]) -> CensusEntry:
     """Return the entry of a client, from its addresses `inside` one deployment and those that lead to no broker."""
     answered = {(reach.session, reach.key) for reach in reaches if reach.broker}
     unanswered = (reach for reach in reaches if (reach.session, reach.key) not in answered)
@@ -303,7 +235,7 @@ def _files(project: Project, clients: Iterable[ClientEnd]) -> Iterator[str]:
         yield from (name for name in names if name not in owner.origins and name not in project.origins)
 
 
-def _deployed(client: ClientEnd, reaches: Sequence[_Reach]) -> DeployedClient:
+def _deployed(client: ClientEnd, reaches: Sequence[Reach]) -> DeployedClient:
     return DeployedClient(
         client.application.owner.id, tuple((reach.session, reach.key, reach.resolution) for reach in reaches)
     )

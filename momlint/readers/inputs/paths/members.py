@@ -20,6 +20,7 @@ from momlint.model.network.locations import TOP
 from momlint.model.network.peers import EXTERNAL, PeerKey, Resolution
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.model import Service
+from momlint.readers.inputs.addresses.cluster_servers import runs_in_container
 from momlint.readers.inputs.addresses.dials import Answer, Dial, Purpose
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd
 from momlint.readers.inputs.addresses.places import place_of
@@ -35,9 +36,8 @@ def with_member_paths(peers: _Peers, servers: Sequence[BrokerEndpoint], reposito
     """Return `peers` with the exact resolutions of each server that has a container of its own."""
     projects: dict[Hashable, dict[BrokerEndpoint, MemberAddresses]] = defaultdict(dict)
     for server in servers:
-        hooks, service = server.broker.family.members, server.service
-        is_contained = service is not None and service.container.platform in ("docker", "kubernetes")
-        if hooks and is_contained and server.packaged and server.packaged.has_own_network:
+        hooks = server.broker.family.members
+        if hooks and runs_in_container(server) and server.packaged and server.packaged.has_own_network:
             projects[server.home][server] = load(hooks.addresses)(server.packaged)
     if not projects:
         return peers
@@ -55,7 +55,9 @@ def with_member_paths(peers: _Peers, servers: Sequence[BrokerEndpoint], reposito
 def _resolved(
     server: BrokerEndpoint, addresses: MemberAddresses, index: AddressIndex, repository: Repository
 ) -> Iterator[tuple[PeerKey, Resolution]]:
-    family, client = server.broker.family, _as_client(server, repository)
+    assert server.packaged is not None
+    family = server.broker.family
+    client = client_end(server, Application(server.name or "", server.packaged, TOP, ()), repository)
     assert family.members is not None
     for address in dict.fromkeys((*addresses.dialled, *addresses.coordinators)):
         if address.unknown or not address.host:
@@ -108,9 +110,9 @@ def _is_selected(service: Service, namespace: str, selectors: Sequence[Mapping[s
     return any(selector.items() <= pod.labels.items() for selector in selectors)
 
 
-def _as_client(server: BrokerEndpoint, repository: Repository) -> ClientEnd:
+def client_end(server: BrokerEndpoint, application: Application, repository: Repository) -> ClientEnd:
+    """Return the container of a server or a mirror as a client that has the sessions of `application`."""
     assert server.home is not None
-    assert server.packaged is not None
     pod = server.placement.pod if server.placement else None
     return ClientEnd(
         slot=server.slot,
@@ -120,7 +122,7 @@ def _as_client(server: BrokerEndpoint, repository: Repository) -> ClientEnd:
         home=server.home,
         service=server.service,
         other_services=server.home.named,
-        application=Application(server.name or "", server.packaged, TOP, ()),
+        application=application,
         place=place_of(server.slot, server.variant, repository.claims.workspace.root_of(server.slot)),
         namespace=pod.namespace.name if pod else "",
     )

@@ -12,6 +12,7 @@ from momlint.base.progress import counting
 from momlint.base.read_cache import Parsed
 from momlint.base.tracing import Query, note_queries
 from momlint.model.network.addresses import Address
+from momlint.model.network.applications import link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.model import Node
 from momlint.model.network.protocols import Family, RouterLinks
@@ -49,7 +50,7 @@ class BrokerOutline:
     #: One address for each host and port that the broker connects to.
     addresses: tuple[Address, ...]
     peers: tuple[Address, ...]
-    #: The addresses at which a client uses a Kafka cluster.
+    #: The addresses at which a client or a mirror uses a Kafka cluster.
     clusters: tuple[Address, ...]
     #: The keys of the local and the remote node of each route between shared nodes.
     flows: tuple[tuple[str, str], ...]
@@ -84,6 +85,9 @@ def outline_of(broker: Broker) -> BrokerOutline:
     files = tuple([name for name, _ in broker.texts])
     content = "\0".join([text.text for _, text in broker.texts]).encode(errors="surrogatepass")
     ends = [end for route in broker.routes for end in (route.local, route.remote)] if family.is_client else ()
+    clusters = [address for end in ends if end.protocol == "kafka" for address in end.addresses]
+    for link_session in link_sessions(broker):
+        clusters += (connection.address for connection in link_session.session.connections if connection.address)
     discovery = None
     if isinstance(member, DiscoveryMember):
         discovery = DiscoveryMember(member.broadcasts, member.discovers, member.advertised, member.backup)
@@ -100,7 +104,7 @@ def outline_of(broker: Broker) -> BrokerOutline:
         route_ids=tuple([route.id for route in broker.routes]),
         addresses=tuple({(address.host, address.port): address for address in broker.addresses()}.values()),
         peers=broker.peers,
-        clusters=tuple([address for end in ends if end.protocol == "kafka" for address in end.addresses]),
+        clusters=tuple(dict.fromkeys(clusters)),
         flows=tuple(
             [(route.local.key, route.remote.key) for route in broker.routes if is_shared and route.remote.broker]
         ),

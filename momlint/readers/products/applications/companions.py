@@ -18,17 +18,15 @@ from momlint.readers.products.applications.endpoints import AddressSetting, Serv
 from momlint.readers.products.applications.keys import connection_name, directions_in, is_beside
 from momlint.readers.products.applications.settings import COMMAND, Binding, ClientSetting
 from momlint.readers.products.applications.table import key_table
+from momlint.readers.products.java_security import USES_TLS, login_in_entry, shown
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
 
 T = TypeVar("T")
 
 _ROLES: Final = ("port", "user", "password", "virtual_host", "tls", "security_protocol", "jaas", "mechanism")
-_USES_TLS: Final = {"PLAINTEXT": False, "SASL_PLAINTEXT": False, "SSL": True, "SASL_SSL": True}
 #: An application may translate any other spelling, such as ``scram512``.
 _MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "GSSAPI", "OAUTHBEARER", "AWS_MSK_IAM")
-#: Matches ``username="orders"``, also with escaped quotes. The groups are the option, the quote and the value.
-_JAAS_OPTION: Final = re.compile(r"""\b(username|password) ?= ?\\?(["'])(.*?)\\?\2""")
 #: A key with one of these words may start TLS although the scheme is plain.
 _TLS_WORD: Final = re.compile(r"tls|ssl|cert|cafile|truststore|\bca\b")
 _INTERPOLATION: Final = re.compile(r"%%|%\([^()]+\)s")
@@ -158,16 +156,6 @@ def agreed(values: Iterable[T | None]) -> T | None:
     return distinct.pop() if len(distinct) == 1 else None
 
 
-def shown(text: str | None) -> str | None:
-    """Return a user name or a password, or None if it is a placeholder, a dummy value or encrypted.
-
-    A value in quotes also gives None, because only some applications remove the quotes.
-    """
-    from momlint.readers.products.java_security import is_clear
-
-    return text if text and is_clear(text) and text[0] not in "\"'" else None
-
-
 def _credential(setting: ClientSetting) -> str | None:
     """Return the user name or the password that the client sends, or None if that is unknown."""
     if _may_be_interpolated(setting):
@@ -193,7 +181,7 @@ def _with_port(server: ServerAddress, ports: Sequence[ClientSetting]) -> Address
 
 def _uses_tls(server: ServerAddress, beside: dict[str, list[ClientSetting]], *, has_hint: bool) -> bool | None:
     stated = [setting.is_on for setting in beside["tls"]]
-    stated += [_USES_TLS.get(setting.text.upper()) for setting in beside["security_protocol"]]
+    stated += [USES_TLS.get(setting.text.upper()) for setting in beside["security_protocol"]]
     if server.scheme.tls is None:
         return agreed(stated)
     if not server.scheme.tls and (has_hint or server.has_options):
@@ -205,7 +193,7 @@ def _mechanism(beside: dict[str, list[ClientSetting]]) -> Sourced | None:
     """Return the SASL mechanism of a Kafka client. Without a security protocol, a stated mechanism may be unused."""
     protocols, mechanisms = beside["security_protocol"], beside["mechanism"]
     protocol = agreed(setting.text.upper() for setting in protocols)
-    if protocol is None or protocol not in _USES_TLS:
+    if protocol is None or protocol not in USES_TLS:
         return None
     if not protocol.startswith("SASL_"):
         return protocols[0].value._replace(value="")
@@ -223,16 +211,6 @@ def _is_mistyped(mechanism: str) -> bool:
     return written not in known and any(is_near(written, name, 1) for name in known)
 
 
-def _is_malformed_entry(text: str) -> bool:
-    """Return whether a JAAS entry with a user name or a password cannot be parsed, or lacks the other."""
-    from momlint.readers.products.java_security import is_login_entry
-
-    options = set(re.findall(r"\s(username|password)\s*=", text))
-    if not options or not text[:1].isalpha() or unknown_names(_JAAS_OPTION.sub("", text)):
-        return False
-    return not is_login_entry(text) or (len(options) == 1 and text.startswith("org.apache.") and "OAuth" not in text)
-
-
 def _login(endpoint: AddressSetting, beside: dict[str, list[ClientSetting]]) -> tuple[Credentials, str | None]:
     """Return the credentials, and the user name if it is not a token. The code may set a login that no key shows."""
     servers = endpoint.servers
@@ -242,11 +220,11 @@ def _login(endpoint: AddressSetting, beside: dict[str, list[ClientSetting]]) -> 
     users = [_credential(setting) for setting in beside["user"]]
     passwords = [_credential(setting) for setting in beside["password"]]
     for setting in beside["jaas"]:
-        options = {name: value for name, _, value in _JAAS_OPTION.findall(setting.text)}
-        if _is_malformed_entry(setting.text):
-            return Credentials(is_malformed=True), None
-        users.append(shown(options.get("username")))
-        passwords.append(shown(options.get("password")))
+        login = login_in_entry(setting.text)
+        if login.is_malformed:
+            return login, None
+        users.append(login.user)
+        passwords.append(login.password)
     passwords += [shown(server.password) for server in servers if server.password is not None]
     may_be_token = not users and not passwords
     users += [shown(server.user) for server in servers if server.user is not None]

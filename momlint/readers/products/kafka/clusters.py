@@ -38,16 +38,16 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     names: Mapping[NodeId, str] = {}
     targets: set[str] = set()
     linker.guard = {"once": False}
+    clusters = clusters_among([*filter(is_server, brokers)], peers.resolutions)
     if mirrors:
-        from momlint.readers.products.kafka.mirrors.mirror_connections import check_advertised
         from momlint.readers.products.kafka.mirrors.mirror_links import link_flows
+        from momlint.readers.products.kafka.mirrors.mirror_rights import apply_acls
 
         names, targets = link_flows(linker, mirrors)
-        for mirror in mirrors:
-            check_advertised(mirror, linker.by_id[mirror.id], peers)
+        apply_acls(linker, mirrors, clusters)
     linker.rename({**names, **name_clusters(brokers, names, peers)})
     _report_idle_grants(linker, targets)
-    for servers in clusters_among([*filter(is_server, brokers)], peers.resolutions):
+    for servers in clusters:
         check_cluster(servers, linker.by_id, peers)
     for request in linker.requests:
         if request.is_required_queue:

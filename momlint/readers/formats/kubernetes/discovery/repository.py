@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 
@@ -25,6 +26,8 @@ from momlint.source.values import Invalid, PackagingFile, Scalar, Table, folder_
 YAML = (".yaml", ".yml")
 #: The names of the files to read: ``values.yaml``, ``deploy.sh``, ``Makefile``, or any name without a dot.
 _NAME = re.compile(r"(?i).*(?:\.(?:ya?ml|gotmpl|tpl|sh|bash|tf|tofu|mk)|file)|[^.]+")
+#: The number of characters that a command may have on its further lines.
+_PASSAGE_LENGTH = 1000
 
 
 class ManifestRepository:
@@ -39,6 +42,7 @@ class ManifestRepository:
         self._documents: dict[tuple[str, bool], list[Table]] = {}
         self._sources: dict[str, PackagingFile] = {}
         self._containing: dict[str, list[str]] = {}
+        self._passages: dict[tuple[str, str], dict[str, list[str]]] = {}
         self._defining: dict[str, list[str]] = {}
         #: The error in each file that has a malformed document.
         self.errors: dict[str, Invalid] = {}
@@ -88,6 +92,21 @@ class ManifestRepository:
             wanted = word.encode(errors="replace")
             self._containing[word] = [*self.files.search(re.escape(wanted), lambda data: wanted in as_utf8(data))]
         return self._containing[word]
+
+    def passages(self, word: str, start: str) -> dict[str, list[str]]:
+        """Return the text after each match of the pattern `start`, by file, in the files that contain a word.
+
+        A passage has no comment lines, and extends `_PASSAGE_LENGTH` characters beyond its first line. Callers that ask
+        about many names search the passages, so that a large file is searched only once.
+        """
+        if (word, start) not in self._passages:
+            by_file: dict[str, list[str]] = defaultdict(list)
+            for file in self.containing(word):
+                code = re.sub(r"(?m)^[ \t]*#.*", "", self.source(file).text.text)
+                for match in re.finditer(f"(?:{start}).*", code):
+                    by_file[file].append(code[match.start() : match.end() + _PASSAGE_LENGTH])
+            self._passages[word, start] = dict(by_file)
+        return self._passages[word, start]
 
     def source(self, file: str) -> PackagingFile:
         """Read a text file. Raise `OSError` on failure."""

@@ -67,7 +67,7 @@ class BudgetReader:
 
     def _switched_off(self, budget: Budget) -> str:
         for switch in budget.off_switches:
-            if file := self._index.neighbours.mention(switch, re.escape(switch) + _IS_OFF):
+            if file := self._index.neighbours.mention(switch, re.escape(switch), _IS_OFF):
                 return f"`{switch}` in `{file}` may turn the operator's budget off"
         return ""
 

@@ -63,13 +63,16 @@ class Neighbours:
             return (resource.kind, resource.name.value) in self._listed
         return self._cluster.find(resource.kind, resource.name.value, resource.namespace) is not None
 
-    def mention(self, word: str, pattern: str) -> str:
-        """Return a file of this environment that contains a word and matches a pattern, or an empty string."""
-        for file in self.repository.containing(word):
-            if not self._is_in_other_environment(file):
-                code = re.sub(r"(?m)^[ \t]*#.*", "", self.repository.source(file).text.text)
-                if re.search(pattern, code):
-                    return relative_path(file, self.repository.root)
+    def mention(self, word: str, start: str, rest: str) -> str:
+        """Return a file of this environment that contains a word and matches two adjacent patterns, or an empty string.
+
+        Only `rest` may depend on the pods, because the whole repository is searched for each distinct `start`.
+        """
+        for file, passages in self.repository.passages(word, start).items():
+            if any(re.search(start + rest, passage) for passage in passages) and not self._is_in_other_environment(
+                file
+            ):
+                return relative_path(file, self.repository.root)
         return ""
 
     def unparsed(self, *words: str) -> str:

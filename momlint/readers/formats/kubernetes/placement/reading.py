@@ -121,14 +121,14 @@ def _scheduling_doubt(pod_set: PodSet, neighbours: Neighbours) -> str:
         return f"the scheduler `{scheduler}` may follow other rules"
     if not all(map(str.isalnum, pod_set.spec)):
         return "a template completes the pod's spec"
-    command = rf"\b(?:kubectl|oc) .*\bpatch .*[ /]{re.escape(name)}\s(?s:.{{0,300}}?)(?:{_RULE_FIELDS})"
-    if file := neighbours.mention(" patch ", command):
+    operands = rf".*[ /]{re.escape(name)}\s(?s:.{{0,300}}?)(?:{_RULE_FIELDS})"
+    if file := neighbours.mention(" patch ", r"\b(?:kubectl|oc) .*\bpatch ", operands):
         return f"a command in `{file}` patches the placement of `{name}`"
     return ""
 
 
 def _budget_doubt(pod_set: PodSet, neighbours: Neighbours) -> str:
     for command in _BUDGET_COMMANDS:
-        if file := neighbours.mention(command, rf"(?s){command}.{{0,500}}?{re.escape(pod_set.cluster_names[0])}"):
+        if file := neighbours.mention(command, command, rf"(?s:.{{0,500}}?){re.escape(pod_set.cluster_names[0])}"):
             return f"momlint does not read the budget that `{file}` creates"
     return ""

@@ -41,7 +41,7 @@ def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | No
     for broker in filter(is_server, network.brokers.values()):
         servers[network.peers.name(broker.id)].append(broker.settings_as(KafkaServer))
     topics = {cluster.name: {store.name for store in cluster.stores} for cluster in network.clusters}
-    clusters = {name: _Cluster(name, group, topics.get(name, set())) for name, group in servers.items()}
+    clusters = {name: ClusterAccounts(name, group, topics.get(name, set())) for name, group in servers.items()}
 
     def account(broker: Broker, session: ClientSession) -> Account | None:
         if not is_server(broker):
@@ -62,7 +62,9 @@ def _written_in(syntax: Syntax, filters: Filters | None) -> Filters | None:
     return tuple((everything if pattern == "*" else pattern, denies) for pattern, denies in filters)
 
 
-class _Cluster:
+class ClusterAccounts:
+    """The users of the cluster that consists of `servers` and declares the `topics`."""
+
     def __init__(self, name: str, servers: list[KafkaServer], topics: set[str]) -> None:
         self._name = name
         self._topics = topics
@@ -73,7 +75,8 @@ class _Cluster:
         location = servers[0].get("authorizer.class.name").location
         self._anonymous = self._users.by_principal.get(ANONYMOUS) or KafkaPrincipal(ANONYMOUS, location)
         has_acls = servers[0].is_declared or any(self._users.all_acls())
-        self._doubt = "" if has_acls else "something outside these files creates the ACLs"
+        #: Why a user may have a right that the ACLs refuse.
+        self.doubt = "" if has_acls else "something outside these files creates the ACLs"
         self._account_of = cache(self._account)
 
     def account(self, session: ClientSession) -> Account:
@@ -81,8 +84,7 @@ class _Cluster:
 
         The account has no `right` if the user is unknown, or if the known ACLs may not decide on the user's requests.
         """
-        is_anonymous = self._logins.get(session.port) == "" and self._users.authoriser.kind == "acls"
-        user, authoriser = self._anonymous if is_anonymous else self._user(session), self._users.authoriser
+        user, authoriser = self._principal(session), self._users.authoriser
         is_super = user is not None and user.principal in authoriser.super_users
         if authoriser.is_exact and (authoriser.kind == "none" or is_super):
             name = user.name if user else ""
@@ -92,8 +94,24 @@ class _Cluster:
         if authoriser.kind in ("none", "other") or authoriser.may_exempt(user.principal) or not user.is_exact:
             return Account(self._name, user.name)
         return self._account_of(user)._replace(
-            right=partial(self._right, user), lacks_creator=partial(self._lacks_creator, user), doubt=self._doubt
+            right=partial(self._right, user), lacks_creator=partial(self._lacks_creator, user), doubt=self.doubt
         )
+
+    def all_grants(self, session: ClientSession) -> tuple[Grant, ...] | None:
+        """Return the rights of a session to read and write, as globs. Return None unless the ACLs alone decide."""
+        user, authoriser = self._principal(session), self._users.authoriser
+        if user is None or not user.is_exact or authoriser.may_exempt(user.principal) or not self._denies_unlisted():
+            return None
+        acls = (*user.acls, *self._users.shared)
+        return tuple(grant for kind, _, operation in _RIGHTS for grant in grants_of(acls, kind, operation))
+
+    def _denies_unlisted(self) -> bool:
+        authoriser = self._users.authoriser
+        return authoriser.kind == "acls" and authoriser.is_exact and authoriser.allows_unlisted is False
+
+    def _principal(self, session: ClientSession) -> KafkaPrincipal | None:
+        is_anonymous = self._logins.get(session.port) == "" and self._users.authoriser.kind == "acls"
+        return self._anonymous if is_anonymous else self._user(session)
 
     def _lacks_creator(self, user: KafkaPrincipal, use: ApplicationUse) -> bool:
         """Return whether a user may write to a topic that no file declares and that nobody may create."""
@@ -125,8 +143,7 @@ class _Cluster:
     def _account(self, user: KafkaPrincipal) -> Account:
         grants = tuple(self._grants(user))
         account = Account(self._name, user.name, grants_at=user.location, grants=grants)
-        authoriser = self._users.authoriser
-        if authoriser.kind == "acls" and authoriser.is_exact and authoriser.allows_unlisted is False:
+        if self._denies_unlisted():
             return account._replace(readable=self._filters(user, READ), writable=self._filters(user, WRITE))
         return account
 

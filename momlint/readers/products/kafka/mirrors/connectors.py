@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.model.network.applications import ClientSession
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.kafka.mirrors.checkpoints import check_checkpoints
 from momlint.readers.products.kafka.mirrors.connect_api import ConnectConnector
-from momlint.readers.products.kafka.mirrors.flows import FlowReader, ListValue
+from momlint.readers.products.kafka.mirrors.flows import FlowClients, FlowReader, ListValue
 from momlint.readers.products.kafka.mirrors.hosts import identifiers
-from momlint.readers.products.kafka.mirrors.mirror_rights import with_acls
+from momlint.readers.products.kafka.mirrors.sessions import SERVERS, ClientSettings, session_of, worker_uses
 from momlint.readers.products.kafka.mirrors.sizes import cluster_limit, producer_limit
 from momlint.readers.products.properties_syntax import ITEM
 from momlint.source.origin import Sourced
@@ -24,6 +25,8 @@ from momlint.source.values import Invalid, Scalar, Table
 
 #: The largest number of replication connectors that are read from one file or worker.
 MAX_CONNECTORS: Final = 1_000
+#: Starts the keys under which a packaging adds the worker's settings to those of a connector.
+WORKER: Final = "worker."
 _OVERRIDE: Final = "producer.override.bootstrap.servers"
 #: The settings that name the servers of each end, in order of precedence.
 _SERVERS: Final = {
@@ -32,10 +35,26 @@ _SERVERS: Final = {
 }
 
 
+class Worker(NamedTuple):
+    """What the variables of a container show about its Connect worker."""
+
+    servers: Sourced | None = None
+    #: The other settings, by their keys in Kafka.
+    settings: Mapping[str, Sourced] = {}
+    #: Whether a missing setting has its default.
+    is_complete: bool = False
+
+
+_UNKNOWN_WORKER: Final = Worker()
+
+
 def add_connectors(
-    broker: BrokerBuilder, connectors: Sequence[ConnectConnector], context: ReaderContext, worker: Sourced | None = None
+    broker: BrokerBuilder,
+    connectors: Sequence[ConnectConnector],
+    context: ReaderContext,
+    worker: Worker = _UNKNOWN_WORKER,
 ) -> None:
-    """Add the clusters and links of the replication connectors. `worker` holds the worker's bootstrap servers."""
+    """Add the clusters and links of the replication connectors."""
     reader = _Reader(broker, context, worker)
     for connector in connectors:
         try:
@@ -48,7 +67,7 @@ def add_connectors(
 
 
 class _Reader(FlowReader):
-    def __init__(self, broker: BrokerBuilder, context: ReaderContext, worker: Sourced | None) -> None:
+    def __init__(self, broker: BrokerBuilder, context: ReaderContext, worker: Worker) -> None:
         super().__init__(broker, context)
         self.worker = worker
         self.configs: dict[str, Table] = {}
@@ -121,15 +140,41 @@ class _Reader(FlowReader):
                 entry if entry.at.text == at.text else entry._replace(at=at) for entry in read.route.filters
             )
             route = read.route._replace(filters=filters, size_limit=producer_limit(self.broker, connector.config, at))
-            if permitted := with_acls(self.broker, route, connector.config):
-                self.add_flow(read._replace(route=permitted, connector=connector.name))
+            self.add_flow(read._replace(route=route, connector=connector.name), self.clients(connector.config))
+
+    def clients(self, config: Table) -> FlowClients:
+        """Return the clients of a connector. The worker's producer inherits only the servers from the worker."""
+        is_declared = WORKER + SERVERS in config
+
+        def lookup(key: str) -> ListValue | None:
+            if is_declared or not key.startswith(WORKER):
+                scalar = config.scalar(key)
+                return None if scalar is None else self.located(scalar)
+            name = key.removeprefix(WORKER)
+            variable = self.worker.servers if name == SERVERS else self.worker.settings.get(name)
+            return None if variable is None else self.located(Scalar.of(variable))
+
+        def client(end: str, role: str) -> ClientSession | None:
+            return session_of(ClientSettings(lookup, (f"{end}.{role}.", f"{role}.", f"{end}.cluster.")), self.namespace)
+
+        own = ClientSettings(lookup, (WORKER,), is_complete=is_declared or self.worker.is_complete)
+        producer = own._replace(prefixes=("producer.override.", f"{WORKER}producer."))
+        if worker := session_of(own, self.namespace):
+            worker = worker._replace(uses=worker_uses(own, own, ("", "", "", ""), worker.at))
+        return FlowClients(
+            consumer=client("source", "consumer"),
+            producer=session_of(producer, self.namespace, own.get(SERVERS)),
+            worker=worker,
+            source_admin=client("source", "admin"),
+            target_admin=client("target", "admin"),
+        )
 
     def servers(self, flow: str, end: str, at: At) -> set[str]:
         """Return the bootstrap servers of the ``source`` or ``target`` cluster."""
         settings = (self.value(flow, key) for key in _SERVERS[end])
         servers = next((setting for setting in settings if setting and setting.parts), None)
-        if servers is None and end == "target" and self.worker is not None:
-            servers = self.located(Scalar.of(self.worker))
+        if servers is None and end == "target" and self.worker.servers is not None:
+            servers = self.located(Scalar.of(self.worker.servers))
         if servers is None:
             message = phrase("connector-cluster-unknown", end=end)
             self.broker.incomplete(at, message, f"set `{end}.cluster.bootstrap.servers`")
@@ -151,9 +196,10 @@ class _Reader(FlowReader):
 
     def check_worker(self, flow: str, sources: set[str], targets: set[str], at: At) -> None:
         """Report a connector whose worker belongs to the source cluster. The worker's producer writes the records."""
-        if self.worker is None or _OVERRIDE in self.configs[flow] or unknown_names(self.worker.value):
+        servers = self.worker.servers
+        if servers is None or _OVERRIDE in self.configs[flow] or unknown_names(servers.value):
             return
-        worker_hosts = self.hosts(self.located(Scalar.of(self.worker)))
+        worker_hosts = self.hosts(self.located(Scalar.of(servers)))
         has_producer = "CONNECT_PRODUCER_BOOTSTRAP_SERVERS" in self.context.variables
         # The worker uses a source server and no target server, and no variable redirects its producer.
         if worker_hosts & sources and targets and worker_hosts.isdisjoint(targets) and not has_producer:
@@ -163,5 +209,5 @@ class _Reader(FlowReader):
                 phrase("writes-to-source"),
                 f"run it on a worker of the target cluster, or set `{_OVERRIDE}`",
                 label="writes to the source cluster",
-                related=(self.broker.related(self.broker.at(self.worker), "the worker's cluster"),),
+                related=(self.broker.related(self.broker.at(servers), "the worker's cluster"),),
             )

@@ -9,7 +9,7 @@ from momlint.model.network.designed import DesignedLink
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.kafka.mirrors.flows import FlowReader, ListValue, Value
+from momlint.readers.products.kafka.mirrors.flows import FlowClients, FlowReader, ListValue, Value
 from momlint.source.decoding import Text
 from momlint.source.files import NoFiles
 
@@ -54,7 +54,7 @@ class _DesignReader(FlowReader):
         flow = self.read_flow(name, source, target, link.at, is_tls=False)
         if flow is not None:
             # Parallel links are separate connectors, which each send a copy.
-            self.add_flow(flow._replace(connector=name, emits=True))
+            self.add_flow(flow._replace(connector=name, emits=True), FlowClients())
 
     def value(self, flow: str, key: str) -> Value | None:
         return self._settings[flow].get(key)

@@ -18,16 +18,19 @@ from momlint.findings import Problem
 from momlint.model.facts.durability import Durability, worst
 from momlint.model.facts.link_traits import TLS
 from momlint.model.network.addresses import Address, read_address
-from momlint.model.network.broker import BrokerView, Settings
+from momlint.model.network.applications import ClientSession, LinkSession
+from momlint.model.network.broker import Broker, BrokerView, Settings
 from momlint.model.network.durability import lost_by, unknown
 from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import End, Filter, Node, Route
+from momlint.readers.checks.certainty import doubt_about
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.java_placeholders import fill
 from momlint.readers.products.kafka.mirrors.globs import covers, without_covered
 from momlint.readers.products.kafka.mirrors.hosts import NAMESPACE, canonical
+from momlint.readers.products.kafka.mirrors.sessions import SERVER_PLACEHOLDER
 from momlint.readers.products.kafka.mirrors.topic_lists import read_topic_list
 from momlint.readers.products.kafka.mirrors.typed_values import AS_TYPED
 from momlint.readers.products.properties_syntax import Value as PropertyValue
@@ -41,7 +44,6 @@ _IDENTITY: Final = ("IdentityReplicationPolicy", "LegacyReplicationPolicy")
 DEFAULT_POLICY: Final = "DefaultReplicationPolicy"
 #: A config provider reference: ``${provider:path:key}`` or ``${provider:key}``.
 _PROVIDER: Final = re.compile(r"\$\{([\w-]+):(?:([^{}:]*):)?([^{}:]+)\}")
-_SERVER_PLACEHOLDER: Final = re.compile(r"<|[A-Z][A-Z0-9_]+$")
 DECLARE_LINKS: Final = "to check these flows, declare equivalent `links` in a topology file"
 #: Connect's internal topics before Kafka 4.0, which narrowed the rule to MirrorMaker's own topics.
 _FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
@@ -98,6 +100,7 @@ class MirrorFlow(NamedTuple):
     #: Whether it belongs to MirrorMaker 1.
     is_legacy: bool = False
     creates: tuple[CreatedTopics, ...] = ()
+    sessions: tuple[LinkSession, ...] = ()
 
 
 @dataclass(slots=True)
@@ -105,11 +108,50 @@ class MirrorFlows(Settings):
     """The enabled flows of a file. The process runs only those whose routes it also has."""
 
     flows: list[MirrorFlow]
+    #: Whether API calls create the flows. No image or start script can then change their settings.
+    are_requested: bool = False
 
 
 def flows_of(broker: BrokerView) -> list[MirrorFlow]:
     """Return the flows that were read so far."""
     return broker.settings.flows if isinstance(broker.settings, MirrorFlows) else []
+
+
+def sessions_of(mirror: Broker) -> Iterator[LinkSession]:
+    """Yield the sessions of the flows that a mirror runs. Each has the doubt about the mirror's settings."""
+    if not isinstance(mirror.settings, MirrorFlows):
+        return
+    running = {route.id for route in mirror.routes}
+    doubt = "" if mirror.settings.are_requested and mirror.is_fully_read else doubt_about([mirror])
+    for flow in mirror.settings.flows:
+        if flow.route.id in running:
+            for own in flow.sessions:
+                yield own._replace(session=own.session._replace(doubt=doubt))
+
+
+class FlowClients(NamedTuple):
+    """The sessions of a flow's clients. Each is None if the flow lacks that client, or if its servers are unknown."""
+
+    consumer: ClientSession | None = None
+    producer: ClientSession | None = None
+    worker: ClientSession | None = None
+    source_admin: ClientSession | None = None
+    target_admin: ClientSession | None = None
+
+    def of(self, route: Route) -> tuple[LinkSession, ...]:
+        """Return the sessions at the ends of a route. Omit an administrator that connects like another client."""
+        source, target = route.local.key, route.remote.key
+        sessions: list[LinkSession] = []
+        if self.consumer:
+            sessions.append(LinkSession(route.id, source, self.consumer, "reads"))
+        if self.producer:
+            sessions.append(LinkSession(route.id, target, self.producer, "writes"))
+        if self.worker:
+            sessions.append(LinkSession(route.id, target, self.worker))
+        for node, admin in ((source, self.source_admin), (target, self.target_admin)):
+            if admin and all(other.session.connections != admin.connections for other in sessions):
+                sessions.append(LinkSession(route.id, node, admin, only_creates=node == target))
+        return tuple(sessions)
 
 
 class FlowReader(ABC):
@@ -121,6 +163,7 @@ class FlowReader(ABC):
         self.providers = {"env", "file"}
         #: Whether a template may add settings, so that a missing one is neither an error nor a default.
         self.partial = False
+        self.namespace = context.variables.get(NAMESPACE, "")
         self.flows = flows_of(broker)
         broker.settings = MirrorFlows(self.flows)
 
@@ -134,16 +177,15 @@ class FlowReader(ABC):
 
     def hosts(self, servers: Value) -> set[str]:
         """Return the known bootstrap servers in a list, as ``host:port``."""
-        namespace = self.context.variables.get(NAMESPACE, "")
         addresses = (read_address(text.strip("\"'"), at) for text, at in servers.items())
         known = (address.text for address in addresses if self.is_server(address))
-        return {canonical(server.lower().rpartition("://")[2], namespace) for server in known}
+        return {canonical(server.lower().rpartition("://")[2], self.namespace) for server in known}
 
     def is_server(self, address: Address) -> bool:
         """Return whether a bootstrap server is known. Report one that a variable, build step or user must fill in."""
         if self.broker.is_unknown(address.text, address.at, "bootstrap server"):
             return False
-        if is_placeholder := _SERVER_PLACEHOLDER.match(address.text) is not None:
+        if is_placeholder := SERVER_PLACEHOLDER.match(address.text) is not None:
             self.broker.incomplete(address.at, phrase("bootstrap-placeholder"), "replace it with `host:port`")
         return not is_placeholder
 
@@ -244,9 +286,9 @@ class FlowReader(ABC):
             parts.append(unknown(self.broker, tolerance.at, reason, "set it to `none`"))
         return worst(*parts)
 
-    def add_flow(self, flow: MirrorFlow) -> None:
-        """Add a flow and its route."""
-        self.flows.append(flow)
+    def add_flow(self, flow: MirrorFlow, clients: FlowClients) -> None:
+        """Add a flow with the sessions of its clients, and its route."""
+        self.flows.append(flow._replace(sessions=clients.of(flow.route)))
         self.broker.routes.append(flow.route)
 
     def add_cluster(self, key: str, at: At, hosts: Iterable[str], size_limit: SizeLimit | None = None) -> None:

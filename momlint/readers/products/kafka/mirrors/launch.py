@@ -14,7 +14,8 @@ from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.kafka import MIRRORMAKER, is_connector
 from momlint.readers.products.kafka.mirrors import legacy
 from momlint.readers.products.kafka.mirrors.connect_api import apply_requests
-from momlint.readers.products.kafka.mirrors.connectors import add_connectors
+from momlint.readers.products.kafka.mirrors.connectors import Worker, add_connectors
+from momlint.readers.products.kafka.mirrors.flows import MirrorFlows
 from momlint.readers.products.kafka.mirrors.reader import read
 from momlint.readers.products.script_launch import LaunchSignature, ScriptLaunch
 from momlint.source.origin import Sourced
@@ -24,6 +25,7 @@ _PROGRAM: Final = r"(?:\bconnect-mirror-maker(?:\.sh)?|\bconnect\.mirror\.Mirror
 _PROPERTIES_ARGUMENT: Final = _PROGRAM + r"""["']?\s+(?:-daemon\s+)?["']?([^\s"';&|-][^\s"';&|]*)"""
 _WORKER: Final = r"\bconnect-(?:distributed|standalone)\b"
 _WORKER_SERVERS: Final = ("CONNECT_BOOTSTRAP_SERVERS", "KAFKA_CONNECT_BOOTSTRAP_SERVERS")
+_WORKER_VARIABLE: Final = re.compile(r"(?:KAFKA_)?CONNECT_(\w+)")
 _STOCK_IMAGE: Final = re.compile(
     r"(?:[^/]*\.[^/]*/)?(?:(?:apache|bitnami|bitnamilegacy|strimzi)/kafka|confluentinc/cp-kafka)"
 )
@@ -113,8 +115,20 @@ def _worker(startup: ScriptLaunch) -> BrokerBuilder | None:
     broker.shares_nodes = True
     default_node = broker.nodes.pop()
     connectors = apply_requests(broker, startup.container.requests)
-    add_connectors(broker, connectors, startup.context, startup.variable(*_WORKER_SERVERS, "BOOTSTRAP_SERVERS"))
+    add_connectors(broker, connectors, startup.context, _worker_settings(startup))
+    broker.settings_as(MirrorFlows).are_requested = True
     if startup.container.requests and not broker.nodes and not broker.problems:
         return None
     broker.nodes = broker.nodes or [default_node]
     return broker
+
+
+def _worker_settings(startup: ScriptLaunch) -> Worker:
+    """Return the settings that a worker's image makes from variables such as ``CONNECT_GROUP_ID``."""
+    container, settings = startup.container, {}
+    for name, variable in container.environment.items():
+        if match := _WORKER_VARIABLE.fullmatch(name):
+            settings[match[1].lower().replace("_", ".")] = variable
+    servers = startup.variable(*_WORKER_SERVERS, "BOOTSTRAP_SERVERS")
+    is_complete = servers is not None and container.is_environment_known and bool(container.platform)
+    return Worker(servers, settings, is_complete)

@@ -8,12 +8,14 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.durability import UNSTATED, Durability
+from momlint.model.network.applications import ClientSession
 from momlint.model.network.locations import At, Token
 from momlint.readers.formats.allow_lists import resource_lists
 from momlint.readers.formats.commands import commands_of
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.kafka.mirrors.connect_api import properties_table
-from momlint.readers.products.kafka.mirrors.flows import DECLARE_LINKS, FlowReader, ListValue
+from momlint.readers.products.kafka.mirrors.flows import DECLARE_LINKS, FlowClients, FlowReader, ListValue
+from momlint.readers.products.kafka.mirrors.sessions import SERVERS, ClientSettings, session_of
 from momlint.readers.products.script_launch import ScriptLaunch
 from momlint.readers.products.text import read_text
 from momlint.source.origin import Sourced
@@ -29,7 +31,6 @@ _HANDLER: Final = "KAFKA_MIRRORMAKER_MESSAGE_HANDLER"
 _COMMAND: Final = re.compile(r"(?:\S*/)?kafka-mirror-maker(?:\.sh)?|kafka\.tools\.MirrorMaker")
 #: A program that may run `_COMMAND` from its arguments, such as ``java`` or ``/docker-entrypoint.sh``.
 _WRAPPER: Final = re.compile(r"(?:\S*/)?(?:java|kafka-run-class(?:\.sh)?|\S*entrypoint(?:\.sh)?)")
-_SERVERS: Final = "bootstrap.servers"
 _INTERNAL: Final = ("__consumer_offsets", "__transaction_state")
 
 Settings = Mapping[str, Sourced]
@@ -158,13 +159,20 @@ class _Reader(FlowReader):
             # The members of a consumer group share the work, and each group sends its own copy.
             group = self.listed(consumer["group.id"]).text.strip() if "group.id" in consumer else ""
             connector = f"group {group}" if group and not unknown_names(group) else None
-            self.add_flow(read._replace(connector=connector, heartbeats=None, is_legacy=True, creates=()))
+            sessions = FlowClients(self.session(consumer), self.session(producer))
+            self.add_flow(read._replace(connector=connector, heartbeats=None, is_legacy=True, creates=()), sessions)
+
+    def session(self, client: Settings) -> ClientSession | None:
+        def lookup(key: str) -> ListValue | None:
+            return self.listed(client[key]) if key in client else None
+
+        return session_of(ClientSettings(lookup, ("",)), self.namespace)
 
     def cluster(self, client: Settings, end: str, at: At) -> str:
         """Return the key of a client's cluster, and add the cluster if it is new. A server gives it its name."""
-        servers = self.listed(client[_SERVERS]) if _SERVERS in client else ListValue("", at)
+        servers = self.listed(client[SERVERS]) if SERVERS in client else ListValue("", at)
         if not servers.parts:
-            self.broker.incomplete(at, phrase("mirror-cluster-unknown", end=end), f"set `{_SERVERS}`")
+            self.broker.incomplete(at, phrase("mirror-cluster-unknown", end=end), f"set `{SERVERS}`")
         hosts = self.hosts(servers)
         key = min(hosts, default="") or f"{end}-{len(self.topics)}"
         self.add_cluster(key, servers.at, hosts)

@@ -1,74 +1,112 @@
-"""Works out the ACLs that a replication connector needs, and compares them with the ACLs of its users.
-
-The setting ``source.cluster.rights`` or ``target.cluster.rights`` holds a user's ``acls`` as a Strimzi ``KafkaUser``
-lists them. It is present only if these are all the rights of that user. It also has the worker's ``group`` and storage
-``topics``, if the worker logs in as that user.
-"""
+"""Compares the topics and groups that a mirror uses with the ACLs of its users."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from functools import cache
 
 from momlint.base.phrasing import phrase
 from momlint.base.regex import expression_in
-from momlint.model.network.locations import At
+from momlint.model.facts.clients import Direction
+from momlint.model.network.applications import LinkSession, as_client, link_sessions
+from momlint.model.network.broker import Broker
 from momlint.model.network.model import Filter, Route
-from momlint.model.network.rights import Login, RequiredRight
+from momlint.model.network.peers import Peers
+from momlint.model.network.rights import Login
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.kafka.access.accounts import ClusterAccounts
 from momlint.readers.products.kafka.mirrors.globs import covers, enclosing_glob
-from momlint.readers.products.kafka.model.acls import READ, WRITE, acls_in, grants_of, need_of
+from momlint.readers.products.kafka.model.acls import READ, WRITE, need_of
+from momlint.readers.products.kafka.model.servers import KafkaServer
+from momlint.readers.products.linker import Linker
 from momlint.source.gaps import Effect
-from momlint.source.values import Table
 
 
-def with_acls(broker: BrokerBuilder, route: Route, config: Table) -> Route | None:
-    """Record the logins of a connector, and return its route under their ACLs. Return None if it carries nothing."""
-    filters, is_refused = route.filters, False
-    for end, peer, operation in (("source", route.local.key, READ), ("target", route.remote.key, WRITE)):
-        rights = config.table(f"{end}.cluster.rights")
-        if (user := rights.scalar("user")) is None:
+def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]]) -> None:
+    """Record the logins of the mirrors at the `clusters`, and deny the topics for which they lack a right."""
+    cluster_of = {server.id: number for number, servers in enumerate(clusters) for server in servers}
+
+    @cache
+    def accounts_of(number: int) -> ClusterAccounts:
+        return ClusterAccounts("", [server.settings_as(KafkaServer) for server in clusters[number]], set())
+
+    for mirror in mirrors if clusters else ():
+        builder, client = linker.by_id[mirror.id], as_client(mirror)
+        logins: dict[str, list[tuple[Login, Direction]]] = defaultdict(list)
+        for own in link_sessions(mirror):
+            if login := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
+                logins[own.route].append((login, own.direction))
+        permitted = [_permitted(builder, route, logins[route.id]) for route in builder.routes]
+        builder.routes[:] = filter(None, permitted)
+
+
+def _login(
+    client: Broker, own: LinkSession, peers: Peers, accounts_at: Callable[[Broker], ClusterAccounts]
+) -> Login | None:
+    """Return the grants of a session and the names that it needs, or None unless the ACLs of its cluster decide."""
+    session = own.session
+    for connection in session.connections:
+        address = connection.address
+        if address is None or (server := peers.target(client, address)) is None:
             continue
-        at = broker.at(user.sourced())
-        acls = acls_in(rights)
-        grants = (*grants_of(acls, "group", READ), *grants_of(acls, "topic", READ), *grants_of(acls, "topic", WRITE))
-        # One login covers the worker's group and storage topics, and the other the replicated topics.
-        worker = Login(at, peer, needs=(*_worker_needs(rights),), grants=grants, covers=covers, meet=_overlap)
-        needs = {entry: need_of(operation, "topic", _names(entry, end)) for entry in route.filters if not entry.denied}
-        topics = worker._replace(needs=(*needs.values(),))
-        missing = topics.missing
-        topics = topics._replace(is_fatal=len(missing) == len(needs))
-        broker.logins += worker, topics
-        is_refused |= bool(worker.missing)
-        # A filter without its right carries nothing. A partial right may block some of its topics.
-        filters = tuple(_denied(entry) if needs.get(entry) in missing else entry for entry in filters)
-        if any(worker.extent(need) == "some" for need in (*worker.needs, *topics.needs)):
-            route = _may_block(broker, route, at)
-    return None if is_refused or all(entry.denied for entry in filters) else route._replace(filters=filters)
+        resolution, accounts = peers.resolution(client, address), accounts_at(server)
+        is_reached = resolution.kind == "found" and (resolution.path is None or resolution.path.is_open is not False)
+        grants = accounts.all_grants(session._replace(port=peers.port_at(client, address))) if is_reached else None
+        if grants is not None:
+            return Login(
+                connection.login_at or session.at,
+                own.node,
+                needs=tuple(need_of(_operation(use.direction), use.kind, use.name or "") for use in session.uses),
+                grants=grants,
+                covers=covers,
+                meet=_overlap,
+                doubt=accounts.doubt or session.doubt,
+            )
+    return None
 
 
-def _may_block(broker: BrokerBuilder, route: Route, at: At) -> Route:
-    help_ = "list in `topicsPattern` only the topics that the ACLs allow"
-    broker.incomplete(at, phrase("acl-may-block"), help_, effect=Effect.BLOCK)
-    return route.may_block()
+def _permitted(broker: BrokerBuilder, route: Route, logins: Sequence[tuple[Login, Direction]]) -> Route | None:
+    """Record the logins of a route, and return it under their ACLs. Return None if it certainly carries nothing."""
+    filters, is_refused, may_block = route.filters, False, False
+    # Heartbeats are no reason to run a flow, so they may lack their rights.
+    listed = [entry for entry in route.filters if not entry.denied and not entry.is_built_in]
+    for stated, direction in logins:
+        login = stated
+        if direction:
+            needs = {entry: need_of(_operation(direction), "topic", _names(entry, direction)) for entry in listed}
+            login = stated._replace(needs=(*needs.values(),))
+            missing = login.missing
+            login = login._replace(is_fatal=len(missing) == len(needs))
+            if not login.doubt:
+                filters = tuple(_denied(entry) if needs.get(entry) in missing else entry for entry in filters)
+        if login.needs:
+            broker.logins.append(login)
+        is_refused |= bool(login.missing) and login.is_fatal and not login.doubt
+        # A partial right may block some of a filter's topics.
+        if (login.missing and login.doubt) or any(login.extent(need) == "some" for need in login.needs):
+            help_ = "list in the mirror's topics only those that the ACLs allow"
+            broker.incomplete(login.at, phrase("acl-may-block"), help_, effect=Effect.BLOCK)
+            may_block = True
+    if is_refused or all(entry.denied for entry in filters):
+        return None
+    route = route._replace(filters=filters)
+    return route.may_block() if may_block else route
+
+
+def _operation(direction: Direction) -> str:
+    return WRITE if direction == "writes" else READ
 
 
 def _denied(entry: Filter) -> Filter:
     return Filter(entry.pattern, "", "", entry.at, denied=True)
 
 
-def _names(entry: Filter, end: str) -> str:
-    """Return a glob for the topics of a filter at one end."""
+def _names(entry: Filter, direction: Direction) -> str:
+    """Return a glob for the topics of a filter, as the mirror reads or writes them."""
     expression = expression_in(entry.pattern)
     glob = enclosing_glob(expression) if expression else entry.pattern
-    return entry.add + glob if end == "target" else glob
-
-
-def _worker_needs(rights: Table) -> Iterator[RequiredRight]:
-    """Yield what a worker needs in order to start. Only a topic that does not exist also needs ``Create``."""
-    for group in rights.scalars("group"):
-        yield need_of(READ, "group", group.value)
-    for topic in rights.scalars("topics"):
-        yield from (need_of(operation, "topic", topic.value) for operation in (READ, WRITE))
+    return entry.add + glob if direction == "writes" else glob
 
 
 def _overlap(pattern: str, glob: str) -> str | None:

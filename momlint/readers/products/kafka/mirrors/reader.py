@@ -10,6 +10,7 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import most_alike
 from momlint.findings import Severity
+from momlint.model.network.applications import ClientSession
 from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Node
 from momlint.readers.products.builder import BrokerBuilder
@@ -18,7 +19,8 @@ from momlint.readers.products.java_placeholders import fill
 from momlint.readers.products.kafka import is_connector
 from momlint.readers.products.kafka.mirrors.connect_api import connectors_in
 from momlint.readers.products.kafka.mirrors.connectors import add_connectors
-from momlint.readers.products.kafka.mirrors.flows import CreatedTopics, FlowReader
+from momlint.readers.products.kafka.mirrors.flows import CreatedTopics, FlowClients, FlowReader
+from momlint.readers.products.kafka.mirrors.sessions import ClientSettings, session_of, worker_uses
 from momlint.readers.products.kafka.mirrors.typed_values import check_flow_values, check_servers
 from momlint.readers.products.properties_syntax import JavaProperty, Value, read_properties
 from momlint.readers.products.refused_links import report_missing
@@ -209,7 +211,37 @@ class _Reader(FlowReader):
         is_tls = all(protocol is not None and "SSL" in protocol.value.text.upper() for protocol in protocols)
         if read := self.read_flow(flow, source, target, place, is_tls=is_tls):
             emits = any(self.is_true(name, "emit.heartbeats.enabled") for name in (flow, f"{target}->{source}"))
-            self.add_flow(read._replace(emits=emits))
+            self.add_flow(read._replace(emits=emits), self.clients(source, target))
+
+    def clients(self, source: str, target: str) -> FlowClients:
+        """Return the clients of a flow. MirrorMaker copies the settings of a cluster to each of its clients."""
+        flow = f"{source}->{target}."
+
+        def settings(*prefixes: str) -> ClientSettings:
+            return ClientSettings(self.written, prefixes, is_complete=not self.partial)
+
+        def client(end: str, alias: str, role: str) -> ClientSession | None:
+            copied = (f"{alias}.{role}.", f"{alias}.", "")
+            prefixes = (f"{flow}{end}.{role}.", *copied, f"{flow}{role}.", f"{flow}{end}.cluster.")
+            return session_of(settings(*prefixes), self.namespace)
+
+        producer = settings(f"{flow}producer.override.", f"{target}.producer.", f"{target}.", "")
+        if worker := session_of(settings(f"{target}.", ""), self.namespace):
+            names = (f"{source}-mm2", *(f"mm2-{use}.{source}.internal" for use in ("configs", "offsets", "status")))
+            uses = worker_uses(settings(f"{target}."), settings("", f"{target}."), names, worker.at)
+            worker = worker._replace(uses=uses)
+        return FlowClients(
+            consumer=client("source", source, "consumer"),
+            producer=session_of(producer, self.namespace),
+            worker=worker,
+            source_admin=client("source", source, "admin"),
+            target_admin=client("target", target, "admin"),
+        )
+
+    def written(self, key: str) -> Value | None:
+        """Return the value of a whole key."""
+        setting = self.settings.get(key)
+        return None if setting is None else setting.value
 
     def created_topics(self, flow: str, source: str, target: str, place: At) -> Iterator[CreatedTopics]:
         """Add the topics of the flow's Connect worker. A global setting overrides the target's own."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
@@ -14,8 +13,9 @@ from momlint.readers.products.catalogues.resources import resource_problems
 from momlint.readers.products.kafka.mirrors.hosts import NAMESPACE
 from momlint.readers.products.kafka.mirrors.legacy import STRIMZI
 from momlint.readers.products.kafka.mirrors.sizes import CLUSTER_LIMIT, WORKER_LIMIT
-from momlint.readers.products.kafka.packaging.kafka_users import message_limit, rights_of
+from momlint.readers.products.kafka.packaging.kafka_users import message_limit
 from momlint.readers.products.kafka.packaging.mirror_workers import Workers
+from momlint.readers.products.kafka.packaging.strimzi_clients import client_settings, worker_settings
 from momlint.readers.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP
 from momlint.source.gaps import as_fault
 from momlint.source.template_variables import unknown_names
@@ -27,8 +27,6 @@ _PATTERNS = {
     "topicsBlacklistPattern": "topics.exclude",
     "topicsExcludePattern": "topics.exclude",
 }
-#: Matches the connector settings that override the servers or the login of a client.
-_OTHER_LOGIN = re.compile(r"(?:producer|consumer|override|cluster)\.(?:sasl|ssl)|(?:consumer|override)\.bootstrap")
 
 
 def read(cluster: KubernetesCluster) -> None:
@@ -50,13 +48,13 @@ def read(cluster: KubernetesCluster) -> None:
     for resource in cluster.of_kind("KafkaMirrorMaker"):
         with cluster.reading(resource):
             if resource.spec.string("replicas") != "0":
-                cluster.pods.append(_legacy(resource))
+                cluster.pods.append(_legacy(resource, cluster))
     for pod in cluster.pods:
         if pod.owner.kind in ("KafkaMirrorMaker2", "KafkaConnector", "KafkaMirrorMaker"):
             pod.problems += resource_problems(CATALOGUE, GROUP, pod.owner, cluster)
 
 
-def _legacy(resource: KubernetesObject) -> Pod:
+def _legacy(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:
     """Return a MirrorMaker 1 process. Its variables hold the topic pattern and the client settings."""
     spec = resource.spec
     topics = spec.scalar("include") or spec.scalar("whitelist")
@@ -66,7 +64,7 @@ def _legacy(resource: KubernetesObject) -> Pod:
     pod.environment[f"{STRIMZI}include"] = topics
     for name in ("consumer", "producer"):
         client = spec.table(name)
-        settings = {**_connection(client), "group.id": client.scalar("groupId")}
+        settings = {**client_settings(cluster, resource, client), "group.id": client.scalar("groupId")}
         pod.environment |= {f"{STRIMZI}{name}.{key}": setting for key, setting in settings.items() if setting}
     return pod
 
@@ -98,8 +96,8 @@ def _connector(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:
     if class_ := resource.spec.scalar("class"):
         config = overlaid(resource.spec.table("config"), table_of(**{"connector.class": class_}))
         if connect is not None:
-            _add_rights(config, "target", rights_of(cluster, connect, worker, is_worker=True))
             _add_limits(config, cluster, connect, worker.string("bootstrapServers"), [worker])
+            config = overlaid(config, worker_settings(cluster, connect, worker))
         pod.requests += _requests(resource.name, config, resource.spec, worker)
     return pod
 
@@ -116,20 +114,18 @@ def _mirror(mirror: Table, pod: Pod, cluster: KubernetesCluster) -> Iterator[Api
     connector = mirror.table("sourceConnector")
     fields = {key: value for field, key in _PATTERNS.items() if (value := mirror.scalar(field))}
     fields["connector.class"] = at.with_value("MirrorSourceConnector")
-    config = overlaid(_end("source", source), _end("target", target), connector.table("config"), table_of(**fields))
+    ends = overlaid(_end("source", source, pod, cluster), _end("target", target, pod, cluster))
+    config = overlaid(ends, connector.table("config"), table_of(**fields))
     connect_alias = spec.string("connectCluster") or spec.table("target").string("alias")
-    for end, client in (("source", source), ("target", target)):
-        _add_rights(
-            config, end, rights_of(cluster, pod.owner, client, is_worker=client.string("alias") == connect_alias)
-        )
     workers = [
         spec,
         *(client for client in (target, *tables(spec, "clusters")) if client.string("alias") == connect_alias),
     ]
     _add_limits(config, cluster, pod.owner, target.string("bootstrapServers"), workers)
+    config = overlaid(config, worker_settings(cluster, pod.owner, workers[1] if workers[1:] else target))
     yield from _requests(at.with_value(f"{source.string('alias')}->{target.string('alias')}"), config, connector, spec)
     if mirror.get("checkpointConnector") is not None:
-        yield from _checkpoints(mirror, source, target, spec)
+        yield from _checkpoints(mirror, ends, spec)
     # The resource lists all its connectors, so a missing one is known to emit no heartbeats.
     heartbeats, class_ = mirror.table("heartbeatConnector"), at.with_value("MirrorHeartbeatConnector")
     fields = {"connector.class": class_, "emit.heartbeats.enabled": at.with_value(str("heartbeatConnector" in mirror))}
@@ -137,12 +133,12 @@ def _mirror(mirror: Table, pod: Pod, cluster: KubernetesCluster) -> Iterator[Api
     yield from _requests(name, overlaid(table_of(**fields), heartbeats.table("config")), heartbeats, spec)
 
 
-def _checkpoints(mirror: Table, source: Table, target: Table, worker: Table) -> Iterator[ApiRequest]:
+def _checkpoints(mirror: Table, ends: Table, worker: Table) -> Iterator[ApiRequest]:
     """Yield the calls for the checkpoint connector of a mirror. It inherits no setting of the source connector."""
     at, connector = mirror.at["checkpointConnector"], mirror.table("checkpointConnector")
     class_ = table_of(**{"connector.class": at.with_value("MirrorCheckpointConnector")})
-    config = overlaid(_end("source", source), _end("target", target), connector.table("config"), class_)
-    name = at.with_value(f"{source.string('alias')}->{target.string('alias')} checkpoints")
+    config = overlaid(ends, connector.table("config"), class_)
+    name = at.with_value(f"{ends.string('source.cluster.alias')}->{ends.string('target.cluster.alias')} checkpoints")
     yield from _requests(name, config, connector, worker)
 
 
@@ -162,12 +158,6 @@ def _share_checkpoints(pods: Sequence[Pod]) -> None:
 def _connect_name(resource: KubernetesObject) -> str:
     labels = resource.body.table("metadata").table("labels")
     return next((labels.string(key) for key in labels if key.endswith("/cluster")), "")
-
-
-def _add_rights(config: Table, end: str, rights: Table | None) -> None:
-    """Add the rights of a connector's user at one end, unless a setting may select another user or cluster."""
-    if rights and not any(map(_OTHER_LOGIN.search, config)):
-        config.put(rights.at["user"].with_value(f"{end}.cluster.rights"), rights)
 
 
 def _add_limits(
@@ -198,15 +188,10 @@ def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
     return clusters.get(alias.value)
 
 
-def _end(end: str, cluster: Table) -> Table:
+def _end(end: str, client: Table, pod: Pod, cluster: KubernetesCluster) -> Table:
     """Return the connector settings for the ``source`` or ``target`` cluster."""
-    settings = {"alias": cluster.scalar("alias"), **_connection(cluster)}
+    settings = {"alias": client.scalar("alias"), **client_settings(cluster, pod.owner, client)}
     return table_of(**{f"{end}.cluster.{key}": value for key, value in settings.items() if value})
-
-
-def _connection(client: Table) -> dict[str, Scalar | None]:
-    protocol = None if client.get("tls") is None else client.at["tls"].with_value("SSL")
-    return {"bootstrap.servers": client.scalar("bootstrapServers"), "security.protocol": protocol}
 
 
 def _requests(name: Scalar, config: Table, connector: Table, worker: Table) -> Iterator[ApiRequest]:
