@@ -76,7 +76,10 @@ def count_checked_queues(result: FileResult, opened: Opened, options: Options, s
     """Claim delivery for the queues that the linking has followed from their producers to their consumers."""
     count = 0
     for part in opened.joined.values():
-        count += sum(bool(queue.producers and queue.consumers) for queue in part.network.checked_queues)
+        checked = sum(bool(queue.producers and queue.consumers) for queue in part.network.checked_queues)
+        count += checked
+        if checked and result.proof.with_delivery < result.proof.bridged:
+            result.proof.with_delivery += 1
     if count:
         result.proof.claims[ProvedStatement("queue reaches its consumers", "queues reach their consumers")] = count
         result.proof.checked |= {Property.DELIVERY}

@@ -70,7 +70,9 @@ def flow_of(remote_topic: str) -> str:
     return next((alias for alias in FLOWS if remote_topic.startswith(alias)), "identity")
 
 
-def states(text: str, alias: str, arrivals: Mapping[str, str]) -> dict[str, State]:
+def states(
+    text: str, alias: str, arrivals: Mapping[str, str], servers: Mapping[str, object] = CLUSTERS
+) -> dict[str, State]:
     """Return momlint's answer to the requirement that each topic arrives at `west` under a name or pattern."""
     mirror = {
         "image": KAFKA_3,
@@ -81,7 +83,7 @@ def states(text: str, alias: str, arrivals: Mapping[str, str]) -> dict[str, Stat
         topic: {"publishers": [alias], "subscribers": ["west"], "arrives_as": name} for topic, name in arrivals.items()
     }
     topology = yaml.safe_dump({"momlint": 1, "deployment": ".", "topics": requirements}, sort_keys=False)
-    write({**compose_file({**CLUSTERS, "mirror": mirror}), "mm2.properties": text, "topology.yaml": topology})
+    write({**compose_file({**servers, "mirror": mirror}), "mm2.properties": text, "topology.yaml": topology})
     return {requirement.topic: requirement.state for requirement in check().verdict.requirements}
 
 
@@ -121,6 +123,62 @@ def test_a_default_replication_factor_on_a_single_server(setting: str) -> None:
         has_arrived = console.attempt(["west:9092 read east.orders"], 2 * STUCK_SECONDS) == ["orders"]
         complaints = console.project.complaints()
     assert (states(text, "east", {"orders": "east.orders"})["orders"] is not State.FAILS) == has_arrived, complaints
+
+
+LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
+SECURED = cluster(
+    "east",
+    LISTENERS="PLAINTEXT://:9092,CONTROLLER://:9093,LOGIN://:9094",
+    ADVERTISED_LISTENERS="PLAINTEXT://east:9092,LOGIN://east:9094",
+    LISTENER_SECURITY_PROTOCOL_MAP="PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
+    SASL_ENABLED_MECHANISMS="PLAIN",
+    LISTENER_NAME_LOGIN_PLAIN_SASL_JAAS_CONFIG=f'{LOGIN_MODULE} required user_copier="tulip-42";',
+) | cluster("west")
+
+
+def login(password: str) -> dict[str, str]:
+    return {
+        "bootstrap.servers": "east:9094",
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "PLAIN",
+        "sasl.jaas.config": f'{LOGIN_MODULE} required username="copier" password="{password}";',
+    }
+
+
+#: The settings of `east` under the alias of each flow. `plain` is the sound twin of `port`, and `login` of the others.
+SOUND = {"plain": {"bootstrap.servers": "east:9092"}, "login": login("tulip-42")}
+WRONG = {
+    "port": {"bootstrap.servers": "east:9099"},
+    "protocol": login("tulip-42") | {"security.protocol": "PLAINTEXT"},
+    "password": login("daisy-17"),
+}
+CONNECTIONS = SOUND | WRONG
+
+
+def connecting(aliases: Sequence[str]) -> str:
+    """Return the text of ``mm2.properties`` for some of the `CONNECTIONS`."""
+    settings = {"clusters": ", ".join([*aliases, "west"]), **SETTINGS}
+    for alias in aliases:
+        settings |= {f"{alias}.{key}": value for key, value in CONNECTIONS[alias].items()}
+        settings[f"{alias}->west.enabled"] = "true"
+    return "".join(f"{key} = {value}\n" for key, value in settings.items())
+
+
+def test_a_wrong_port_protocol_or_password_stops_its_flow() -> None:
+    with running(SECURED | MIRROR) as console:
+        start_mirror(console, connecting(list(CONNECTIONS)), ["orders"])
+        assert console.ask(f"west:9092 read {alias}.orders" for alias in SOUND) == ["orders"] * len(SOUND)
+
+        def has_given_up() -> bool:
+            log = console.project.log("mirror")
+            return all(re.search(rf"{alias}->west\|MirrorSourceConnector (?:caught|timed)", log) for alias in WRONG)
+
+        # A connector waits a minute for its source.
+        assert console.project.wait(has_given_up, 9 * STUCK_SECONDS), console.project.complaints()
+        (listed,) = console.ask(["west:9092 topics"])
+    for alias in CONNECTIONS:
+        predicted = states(connecting([alias]), alias, {"orders": f"{alias}.orders"}, SECURED)["orders"]
+        assert predicted is (State.HOLDS if f"{alias}.orders" in listed.split() else State.FAILS), alias
 
 
 WORKER = {

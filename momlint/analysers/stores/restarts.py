@@ -11,7 +11,8 @@ from momlint.model.facts.stores import Cluster, ClusterMember, DataFolder, Store
 
 def after_restart(cluster: Cluster, store: Store) -> Durability:
     """Return whether a store survives an orderly restart of a member, or of a server of its coordinator."""
-    own, coordinator = _after_member_restart(cluster, store), cluster.volatile_coordinator
+    own = worst(_after_member_restart(cluster, store), store.until_reconnected)
+    coordinator = cluster.volatile_coordinator
     if own.state == "lost" or store.holds_nothing or coordinator is None or coordinator.may_be_replicated:
         return own
     why = phrase("coordinator-not-lasting", product=coordinator.product, folders=listed(coordinator.lost_folders))

@@ -12,4 +12,6 @@ class LinkSelector(NamedTuple):
 
     reason: str
     advice: str
-    location: tuple[str, Span]
+    location: tuple[str, Span] | None
+    #: If set, it explains these filters, with which the product itself denies topics, and not a missing filter.
+    denied: frozenset[str] = frozenset()

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.findings import Span
+from momlint.model.facts.durability import KEPT, Durability
 
 #: A file and a span in it.
 Location: TypeAlias = tuple[str, Span]
@@ -145,6 +146,8 @@ class Store(NamedTuple):
     folder: DataFolder | None = None
     #: Set if it belongs to a client id that changes when a container is recreated. No client then reads it again.
     changing_client_id: StoreSetting | None = None
+    #: Whether it takes the messages that arrive after a restart, before its subscribers have reconnected.
+    until_reconnected: Durability = KEPT
     #: Whether it only stands for the members that its `links` need, as an address does. A restart loses nothing in it.
     holds_nothing: bool = False
     #: Why it may exist although the product refuses its declaration, as a clause that follows "unless".

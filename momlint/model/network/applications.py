@@ -22,6 +22,9 @@ from momlint.model.network.locations import At
 from momlint.model.network.peers import PeerKey, Resolution
 from momlint.model.network.rights import Login
 
+#: No service has this in its name.
+_CLIENT_SUFFIX = " as a client"
+
 
 class ApplicationUse(NamedTuple):
     """A name in an application's settings. `direction` is empty unless the key shows it."""
@@ -104,7 +107,12 @@ def as_client(broker: Broker) -> Broker:
 
 def client_id_of(broker: str) -> str:
     """Return the id under which the addresses of a broker's sessions are resolved."""
-    return f"{broker}#client"
+    return broker + _CLIENT_SUFFIX
+
+
+def is_client_id(id_: str) -> bool:
+    """Return whether an id is the `client_id_of` a broker."""
+    return id_.endswith(_CLIENT_SUFFIX)
 
 
 class Application(NamedTuple):

@@ -41,6 +41,22 @@ def has_stray_star(key: str) -> bool:
     return any("*" in level.replace(_ANY_TEXT, "") for level in levels_of(key) if level != ANY_LEVELS)
 
 
+def has_empty_level(key: str) -> bool:
+    """Return whether a key starts or ends with a slash, or has two in a row. Zenoh refuses such a key."""
+    return "" in key.split("/")
+
+
+def reserved_character(key: str) -> str:
+    """Return a character that Zenoh refuses in a key, or an empty string. A ``$`` may only start ``$*``."""
+    text = "".join(level.replace(_ANY_TEXT, "") for level in levels_of(key))
+    return next((character for character in text if character in "#?$"), "")
+
+
+def is_refused(key: str) -> bool:
+    """Return whether a text is no key expression."""
+    return has_empty_level(key) or bool(reserved_character(key)) or has_stray_star(key)
+
+
 def includes(wide: str, narrow: str) -> bool:
     """Return whether `wide` matches all keys of `narrow`. Like Zenoh, this matches each ``**`` only with a ``**``."""
     return _align(levels_of(wide), levels_of(narrow), ANY_LEVELS, _level_includes, is_mutual=False)

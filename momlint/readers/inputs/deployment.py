@@ -80,9 +80,10 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
         if description.names:
             parts = _parts(deployment, read, None, description)
         facts = description.read_facts(parts, deployment.peers)
-        if facts.peers == tuple(deployment.peers):
+        cluster_peers = facts.without_declared(deployment.cluster_peers)
+        if facts.peers == tuple(deployment.peers) and len(cluster_peers) == len(deployment.cluster_peers):
             unchanged = parts
-        deployment, versions = deployment._replace(peers=facts.peers), facts.versions
+        deployment, versions = deployment._replace(peers=facts.peers, cluster_peers=cluster_peers), facts.versions
         redirects_clients = bool(facts.hosts and deployment.clients)
         if redirects_clients:
             clients = (

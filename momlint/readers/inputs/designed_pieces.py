@@ -1,6 +1,6 @@
-"""Finds the deployments into which a broken link has split a designed network.
+"""Finds the deployments into which a broken link has split the network of a topology file.
 
-No address joins these *pieces* any longer. Only the names in the design show that they belong together.
+No address joins these *pieces* any longer. Only the names in that file show that they belong together.
 """
 
 from __future__ import annotations
@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Sequence
 
+from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.model import Deployment, Workspace
@@ -43,6 +44,26 @@ def with_pieces(
             owners.update(names)
     is_ambiguous = any(count > 1 for count in owners.values())
     return [*described] if is_ambiguous else [*described, *pieces]
+
+
+def named_pieces(
+    deployments: Sequence[Deployment], documents: Sequence[ValidatedDocument], workspace: Workspace
+) -> list[Deployment]:
+    """Return the `deployments` if the requirements name a broker of each, and no name fits two of them.
+
+    The topology file then takes them for one network, so a missing link fails its routes.
+    """
+    written = written_names(documents)
+    owners: Counter[str] = Counter()
+    pieces = []
+    for deployment in deployments:
+        names = _designed_in(deployment, written, workspace)
+        if names:
+            pieces.append(deployment)
+            owners.update(names)
+        elif not deployment.has_only_servers:
+            return []
+    return pieces if len(pieces) > 1 and max(owners.values()) == 1 else []
 
 
 def _designed_in(deployment: Deployment, designed: Collection[str], workspace: Workspace) -> set[str]:

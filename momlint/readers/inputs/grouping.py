@@ -222,7 +222,8 @@ def _resolved(
     """Resolve the addresses of the brokers, with the network paths that their packaging closes or may close."""
     endpoints = [endpoint for candidate in candidates for endpoint in candidate.endpoints]
     index = AddressIndex(endpoints, claims=collected.claims)
-    if any(candidate.project and may_restrict_paths(candidate.project) for candidate in candidates):
+    has_neighbours = any(candidate.project and len(candidate.endpoints) > 1 for candidate in candidates)
+    if has_neighbours or any(candidate.project and may_restrict_paths(candidate.project) for candidate in candidates):
         from momlint.readers.inputs.paths.refining import NetworkPaths
         from momlint.readers.inputs.paths.repository import Repository
 

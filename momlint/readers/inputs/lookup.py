@@ -15,7 +15,7 @@ from momlint.base.read_cache import Parsed, real_path
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.load import LoadedTopology, Reject, section_place
 from momlint.readers.inputs.deployment import parts_of
-from momlint.readers.inputs.designed_pieces import with_pieces
+from momlint.readers.inputs.designed_pieces import named_pieces, with_pieces
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.environment import connects_to, described_together, named_leftovers
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
@@ -143,6 +143,7 @@ def _described(
     selected = [deployment for deployment in selected if deployment not in leftovers]
     described = described_together(selected, documents, workspace)
     if not is_design(documents):
+        described = described or named_pieces(selected, documents, workspace)
         return described + named_leftovers(leftovers, described, documents, workspace)
     # A designed broker is missing if its service is removed, also if its file stays.
     others = [deployment for deployment in deployments if deployment not in leftovers]

@@ -166,7 +166,7 @@ def test_fix_names_a_hop_limit_of_a_topology_file_and_leaves_it() -> None:
 
 
 @pytest.mark.parametrize(
-    ("pattern", "exchanges", "expected"),
+    ("pattern", "names", "expected"),
     [
         ("^order$", ["orders"], True),
         (r"^evnets\.", ["events.eu"], True),
@@ -179,17 +179,18 @@ def test_fix_names_a_hop_limit_of_a_topology_file_and_leaves_it() -> None:
         ("^invoices$", ["orders"], False),
     ],
 )
-def test_a_policy_that_misses_an_exchange_by_a_typo(pattern: str, exchanges: list[str], expected: bool) -> None:
-    policy = {"name": "p", "pattern": pattern, "apply-to": "exchanges", "definition": {"federation-upstream": "u"}}
+@pytest.mark.parametrize("kind", ["exchange", "queue"])
+def test_a_policy_that_misses_an_object_by_a_typo(pattern: str, names: list[str], expected: bool, kind: str) -> None:
+    policy = {"name": "p", "pattern": pattern, "apply-to": f"{kind}s", "definition": {"federation-upstream": "u"}}
     objects = {
-        "exchanges": [{"name": name, "type": "topic"} for name in exchanges],
+        f"{kind}s": [{"name": name, "type": "topic" if kind == "exchange" else "classic"} for name in names],
         "parameters": [{"component": "federation-upstream", "name": "u", "value": {"uri": "amqp://hub.example"}}],
         "policies": [policy],
     }
     definitions = {key: [{"vhost": "/", **item} for item in items] for key, items in objects.items()}
     Path("definitions.json").write_text(json.dumps({"vhosts": [{"name": "/"}], **definitions}))
     findings = lint_files(["definitions.json"], Options(engine="graph")).findings
-    assert any(finding.reason == "policy-misses-exchange" for finding in findings) == expected
+    assert any(finding.reason == f"policy-misses-{kind}" for finding in findings) == expected
 
 
 def test_spelling() -> None:

@@ -489,7 +489,10 @@ def site(name, **renaming):
     ],
 )
 def test_a_renamed_message_stays_required_behind_a_broken_link(onward, expected):
-    lists = {"publications": at(york="line/#", cloud="sites/own"), "subscriptions": at(hub="sites/york/#", cloud="sites/#")}
+    lists = {
+        "publications": at(york="line/#", cloud="sites/own"),
+        "subscriptions": at(hub="sites/york/#", cloud="sites/#"),
+    }
     assert result(site("york"), onward, **lists) == expected
 
 

@@ -133,3 +133,16 @@ def test_the_advice_about_copies_keeps_the_link():
         "mosquitto", "f/rye: {publishers: [a], subscribers: [b]}", "{a: {version: 2.1}, b: }", links
     ).findings
     assert finding.help.startswith("remove the filter")
+
+
+@pytest.mark.parametrize(
+    ("key", "is_refused"),
+    [
+        *((key, True) for key in ("/r/pose", "r/pose/", "r//pose", "r/pose?", "r/p#1", "$r/pose", "r/p*", "/r/**")),
+        *((key, False) for key in ("r/pose", "r/p$*", "r/#", "@r/a b")),
+    ],
+)
+def test_zenoh_refuses_some_keys(key, is_refused):
+    """The rules are those of ``keyexpr::try_from`` in Zenoh's source."""
+    report = checked("zenoh", f"'{key}': {{publishers: [a], subscribers: [b]}}")
+    assert ("MOM102 error" in codes(report)) == is_refused

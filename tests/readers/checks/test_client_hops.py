@@ -98,6 +98,8 @@ def test_the_producer_of_a_mirror_limits_the_size(sizes, settings, is_lost):
     assert [code.split()[0] for code in codes(check())] == ["MOM811"] * is_lost
 
 
-def test_the_clusters_of_a_mirror_are_assumed_to_meet_every_condition():
+def test_a_mirror_connects_to_its_clusters_and_assumes_the_other_conditions():
     mirrored(None, None)
-    assert {*standings("east", "west", ".").values()} == {"assumed"}
+    conditions = standings("east", "west", ".")
+    assert conditions["connect"] == "met"
+    assert {conditions[name] for name in ("start", "permission", "accept")} == {"assumed"}

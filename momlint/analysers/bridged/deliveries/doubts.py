@@ -9,6 +9,8 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Final
 
+from momlint.analysers.bridged.deliveries.renamed_topics import names_on_arrival
+from momlint.analysers.bridged.matching.automata import Tokens
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, whole
 from momlint.analysers.bridged.model.client_links import ClientLinks
 from momlint.analysers.bridged.model.client_names import NameUse, Naming
@@ -107,20 +109,42 @@ class ClientDoubts:
 
     def _narrower(self, topic: Topic, end: ClientEnd, use: NameUse, published: list[Constraint] | None) -> Draft | None:
         """Return the finding for a subscriber whose names leave out some of the required topics."""
-        if use.naming is not Naming.REQUIRED or end.hop.protocol == "amqp" or not topic.is_filter:
+        if use.naming is not Naming.REQUIRED or end.hop.protocol == "amqp" or not (topic.is_filter or topic.arrives_as):
             return None
-        # `arrives_as` may be wider than the names that arrive, and an unknown name may cover the rest.
-        if topic.arrives_as or any(name.kind == "topic" and name.name is None for name in end.hop.names):
+        # An unknown name may cover the rest.
+        if any(name.kind == "topic" and name.name is None for name in end.hop.names):
             return None
         required = self._names.required(topic, end)
         selected = tuple(self._names.selected_by(end, name.name or "") for name in use.names)
-        if published is None:
-            published = [required]
-        for topics in published:
-            if (example := self._names.sets.example(Constrained((required, topics), selected))) is not None:
-                why = phrase("client-reads-part", topic=self._relay.language.text(example))
-                help_ = "let the client subscribe to all the required topics, or narrow the requirement"
-                return _about_client(topic, end, why, help_, use.names[0].location)
+        if topic.arrives_as:
+            example = self._unread_arrival(topic, end, Constrained((required,), selected), published)
+        else:
+            candidates = [required] if published is None else published
+            examples = (self._names.sets.example(Constrained((required, topics), selected)) for topics in candidates)
+            example = next((example for example in examples if example is not None), None)
+        if example is None:
+            return None
+        why = phrase("client-reads-part", topic=self._relay.language.text(example))
+        help_ = "let the client subscribe to all the required topics, or narrow the requirement"
+        return _about_client(topic, end, why, help_, use.names[0].location)
+
+    def _unread_arrival(
+        self, topic: Topic, end: ClientEnd, unread: Constrained, published: list[Constraint] | None
+    ) -> Tokens | None:
+        """Return the name under which a published topic arrives at a subscriber, if all its names are `unread`.
+
+        `arrives_as` may be wider than the names that arrive, so this follows an example through the links.
+        """
+        relay, sets = self._relay, self._names.sets
+        sources = {*topic.named_publishers, *(publisher.broker for publisher in topic.clients_in("publishers"))}
+        for source in sorted(sources):
+            key = whole(relay.language.filter(relay.topology.brokers[source].prefix + topic.filter))
+            for topics in [key] if published is None and not topic.is_filter else published or ():
+                example = sets.example(Constrained((key, topics), ()))
+                arrived = [] if example is None else names_on_arrival(relay, sets, example, source, end.broker)
+                required = [name for name in arrived if sets.matches(unread.inside[0], name)]
+                if required and all(sets.contains(unread, name) for name in required):
+                    return required[0]
         return None
 
     def _other_consumer(self, topic: Topic, end: ClientEnd, use: NameUse) -> Draft | None:

@@ -248,6 +248,8 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
             return reason, f"widen the filter, or add one that matches `{topic}`{further}", "does not forward the topic"
         case "denied":
             reason = phrase("topic-denied", tail=tail, head=head)
+            if first.selector is not None:
+                return reason, f"{first.selector.advice}{further}", first.selector.reason
             return reason, f"remove or narrow the entry that denies the topic{further}", "denied here"
         case "renamed":
             reason = phrase("topic-remapped", topic=relay.language.text(_as_it_arrives(changes)))

@@ -70,7 +70,7 @@ class DeliveryChange(NamedTuple):
     topic: Tokens
     arc: Arc
     away: int = 0
-    #: For ``filter``, the setting that selects the link's topics, if it is not at `place`.
+    #: For ``filter`` and ``denied``, what selects the link's topics, if that is not the entry at `place`.
     selector: LinkSelector | None = None
 
     @property
@@ -354,7 +354,7 @@ class RepairSearch:
         if entry is None or entry.deny:
             kind: Kind = "filter" if entry is None else "denied"
             place = _entry_place(arc) if entry is None else entry.place
-            change = self._change(kind, place, at, arc)
+            change = self._change(kind, place, at, arc)._replace(selector=self._selector(arc, entry))
             yield _Step(self._advance(at, arc.head, unmapped, arc), (*changes, change))
             return
         renamed = entry.renamed(at.topic, glued=self.relay.language.glued)
@@ -415,10 +415,16 @@ class RepairSearch:
         return entry.whole or rewrite not in (((), ()), (self.relay.prefixes[arc.tail], self.relay.prefixes[arc.head]))
 
     def _change(self, kind: Kind, place: Place, at: _At, arc: Arc) -> DeliveryChange:
-        selector = self.relay.topology.links[arc.link].selector if kind == "filter" else None
-        return DeliveryChange(
-            kind, place, arc.tail, arc.head, hop=at.hops + 1, topic=at.topic, arc=arc, selector=selector
-        )
+        return DeliveryChange(kind, place, arc.tail, arc.head, hop=at.hops + 1, topic=at.topic, arc=arc)
+
+    def _selector(self, arc: Arc, denying: ArcFilter | None) -> LinkSelector | None:
+        """Return what explains that a link has no filter for a topic, or that it has the `denying` one."""
+        selector = self.relay.topology.links[arc.link].selector
+        if selector is None:
+            return None
+        if denying is None:
+            return None if selector.denied else selector
+        return selector if denying.given is not None and denying.given.filter in selector.denied else None
 
     def _visited_after(self, at: _At) -> frozenset[str]:
         """Return the brokers that a message has recorded for loop detection as it leaves its current broker."""

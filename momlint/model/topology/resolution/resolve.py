@@ -19,6 +19,7 @@ from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.guards import Guard
+from momlint.model.topology.key_expressions import is_refused
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.bridged import resolve_bridged
 from momlint.model.topology.resolution.brokers import BrokerResolver
@@ -197,7 +198,7 @@ class Resolver:
             self._complete_failover(topology, membership)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
-            if may_overlap:
+            if may_overlap or (syntax == "zenoh" and any(map(is_refused, filters))):
                 from momlint.model.topology.resolution.wildcards import resolve_wildcard_subscribers
 
                 resolve_wildcard_subscribers(context, topology)

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.topology.covering import TopicIndex, covers, is_filter
-from momlint.model.topology.key_expressions import has_stray_star
+from momlint.model.topology.key_expressions import has_empty_level, has_stray_star, reserved_character
 from momlint.model.topology.resolution.bridged import regex_mistake
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import UNLISTED, Topic, Topology
@@ -64,6 +64,12 @@ def _mistake(text: str, syntax: KeySyntax, place: Place) -> Draft | None:
     """Return the finding for a key that its product refuses, or None."""
     if syntax != "zenoh":
         return regex_mistake(text, syntax, place)
+    if has_empty_level(text):
+        help_ = "remove a `/` at the start or the end, and write one `/` between two levels"
+        return Draft("MOM102", place, phrase("empty-key-level", filter=text), help_)
+    if character := reserved_character(text):
+        message = phrase("reserved-key-character", filter=text, character=character)
+        return Draft("MOM102", place, message, f"remove the `{character}`; the wildcards are `*`, `**` and `$*`")
     if not has_stray_star(text):
         return None
     help_ = "write `$*` for a part of a level, or separate the wildcard from its neighbours with `/`"

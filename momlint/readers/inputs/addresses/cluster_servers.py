@@ -20,7 +20,7 @@ from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.applications import client_id_of
 from momlint.model.network.locations import TOP
 from momlint.model.network.peers import PeerKey, Resolution
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
+from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, runs_in_container
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 
 ClusterPeers = Mapping[BrokerEndpoint, Mapping[PeerKey, Resolution]]
@@ -54,11 +54,6 @@ def resolve_clusters(
         if mirror.broker.shares_nodes and not runs_in_container(mirror):
             peers[mirror].update(_of_sessions(mirror, exact, by_id))
     return peers
-
-
-def runs_in_container(endpoint: BrokerEndpoint) -> bool:
-    """Return whether the files show the networks of a server or a mirror, so that the rules for clients apply."""
-    return endpoint.service is not None and endpoint.service.container.platform in ("docker", "kubernetes")
 
 
 def _of_sessions(

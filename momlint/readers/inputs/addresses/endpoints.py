@@ -207,6 +207,11 @@ class ClientEnd(NetworkEnd):
         return self.shares_project(other)
 
 
+def runs_in_container(endpoint: BrokerEndpoint) -> bool:
+    """Return whether the files show the networks of a broker, so that the rules for clients apply."""
+    return endpoint.service is not None and endpoint.service.container.platform in ("docker", "kubernetes")
+
+
 def workload_of(service: Service) -> str:
     """Identify the Compose service or the workload that defines a container, in whichever project it is read."""
     at = service.container.service

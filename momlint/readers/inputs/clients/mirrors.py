@@ -11,17 +11,19 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 
 from momlint.base.hosts import DOCKER_HOST, is_loopback
+from momlint.base.phrasing import reason_of
 from momlint.base.spelling import is_slip
 from momlint.model.network.addresses import read_address
 from momlint.model.network.applications import Application, LinkSession, as_client, link_sessions
 from momlint.model.network.locations import TOP
 from momlint.model.network.peers import PeerKey, Resolution
-from momlint.readers.inputs.addresses.cluster_servers import ClusterPeers, runs_in_container
+from momlint.readers.inputs.addresses.cluster_servers import ClusterPeers
 from momlint.readers.inputs.addresses.dials import Dial, Purpose
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd
+from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, runs_in_container
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.clients.reaches import Reach, advertised_by, advertised_reaches, reaches_of
-from momlint.readers.inputs.paths.members import client_end
+from momlint.readers.inputs.model import Workspace
+from momlint.readers.inputs.paths.ends import client_end
 from momlint.readers.inputs.paths.refining import NetworkPaths
 from momlint.readers.inputs.paths.repository import Repository
 
@@ -31,7 +33,7 @@ def with_mirror_paths(peers: ClusterPeers, servers: Sequence[BrokerEndpoint], re
     mirrors = [mirror for mirror in peers if mirror.broker.shares_nodes and runs_in_container(mirror)]
     if not mirrors:
         return peers
-    clients = {mirror: _sessions_by_node(mirror, repository) for mirror in mirrors}
+    clients = {mirror: _sessions_by_node(mirror, repository.claims.workspace) for mirror in mirrors}
     ends = [client for by_node in clients.values() for client in by_node]
     index = AddressIndex(servers, claims=repository.claims, services=ends)
     paths, advertised = NetworkPaths(servers, repository), advertised_by(servers)
@@ -51,13 +53,13 @@ def with_mirror_paths(peers: ClusterPeers, servers: Sequence[BrokerEndpoint], re
             own_reaches = [*reaches_of(client, index, repository)]
             reaches += (*own_reaches, *advertised_reaches(client, own_reaches, advertised, index))
         # Many manifests may share a namespace, so a pod that reaches no cluster may belong to other ones.
-        is_placed = not mirror.namespaces or any(reached[client] for client in by_node)
+        is_placed = any(reached[client] for client in by_node)
         inside = [reach for reach in reaches if not _may_lead_outside(reach, is_placed=is_placed)]
         completed[mirror] = {**peers[mirror], **_resolutions(inside, peers[mirror])}
     return completed
 
 
-def _sessions_by_node(mirror: BrokerEndpoint, repository: Repository) -> list[ClientEnd]:
+def _sessions_by_node(mirror: BrokerEndpoint, workspace: Workspace) -> list[ClientEnd]:
     """Return a client for each cluster that a mirror names. It has one session for each list of addresses."""
     assert mirror.packaged is not None
     by_node: dict[str, dict[object, LinkSession]] = defaultdict(dict)
@@ -67,7 +69,7 @@ def _sessions_by_node(mirror: BrokerEndpoint, repository: Repository) -> list[Cl
     clients = []
     for distinct in by_node.values():
         sessions = tuple(link_session.session for link_session in distinct.values())
-        clients.append(client_end(mirror, Application(mirror.name or "", owner, TOP, sessions), repository))
+        clients.append(client_end(mirror, Application(mirror.name or "", owner, TOP, sessions), workspace))
     return clients
 
 
@@ -97,7 +99,10 @@ def _may_lead_outside(reach: Reach, *, is_placed: bool) -> bool:
     `is_placed` means that the files show a cluster with which the mirror runs.
     """
     path = reach.resolution.path
-    if reach.key is None or reach.broker is None or path is None or (is_placed and not path.may_be_elsewhere):
+    if reach.key is None or reach.broker is None or path is None:
+        return False
+    is_stranger = reason_of(path.reason) == "no-such-service" and not is_placed
+    if not (path.may_be_elsewhere or is_stranger):
         return False
     _, host, _ = reach.key
     name = host.partition(".")[0]

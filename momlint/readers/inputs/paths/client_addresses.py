@@ -1,7 +1,8 @@
 """Decides whether the address of a client that reaches no broker is a fault, and how certain that is.
 
 For example, a container dials ``rabbitmq``, but the broker beside it is ``postbox``. The client stays attached to
-that broker with a closed path. The same address in a link is no fault, because links usually leave their project.
+that broker with a closed path. Links usually leave their project, so the address of a link is a fault only if it
+evidently means a broker in that project.
 """
 
 from __future__ import annotations
@@ -13,14 +14,16 @@ from momlint.base.hosts import DOCKER_HOST, is_loopback, is_short
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import closest
 from momlint.findings import Related
+from momlint.model.network.applications import Application
 from momlint.model.network.hop_facts import NetworkPath
+from momlint.model.network.locations import TOP
 from momlint.model.network.peers import EXTERNAL, Resolution
 from momlint.readers.checks.certainty import UNREAD_NAMES
 from momlint.readers.inputs.addresses.dials import Answer, Dial
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd
 from momlint.readers.inputs.paths.client_settings import AddressSource, ClientSettings
 from momlint.readers.inputs.paths.compose_networks import name_doubt
-from momlint.readers.inputs.paths.ends import Packaged, PackagedBroker, broken_connection
+from momlint.readers.inputs.paths.ends import Packaged, PackagedBroker, broken_connection, client_end
 from momlint.readers.inputs.paths.repository import Repository
 
 
@@ -72,6 +75,24 @@ class ClientAddresses:
         may_be_elsewhere = bool(path.doubt) and (path.doubt not in UNREAD_NAMES or "." in host)
         path = path._replace(doubt=path.doubt or doubt, may_be_elsewhere=may_be_elsewhere)
         return broken_connection(source, target, path)
+
+    def of_link(
+        self, source: PackagedBroker, dial: Dial[NetworkEnd], host: str, meant: PackagedBroker
+    ) -> NetworkPath | None:
+        """Return the closed path of a link that misses the broker `meant`, or None unless the fault is certain."""
+        link = source.endpoint
+        assert link.packaged is not None
+        client = client_end(link, Application(source.name, link.packaged, TOP, ()), self._repository.claims.workspace)
+        as_client = Packaged(client, source.project, source.placement)
+        if is_loopback(host):
+            return _own_container(as_client, meant, host, dial.address.port)
+        if client.is_in_kubernetes:
+            from momlint.readers.inputs.paths.missing_services import missing_service
+
+            path = missing_service(as_client, meant, host, self._repository)
+        else:
+            path = self._unknown_host(as_client, meant, host) if is_short(host) else None
+        return None if path is None or path.doubt else path
 
     def _unknown_host(self, source: Packaged[ClientEnd], target: PackagedBroker, host: str) -> NetworkPath:
         doubt = name_doubt(source, host, self._repository)

@@ -5,13 +5,18 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Generic, NamedTuple, TypeAlias, TypeVar
 
+from momlint.base.phrasing import reason_of
+from momlint.model.network.applications import Application
 from momlint.model.network.hop_facts import NetworkPath
 from momlint.model.network.peers import Resolution
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.reachability import Placement
 from momlint.readers.inputs.addresses.broker_choice import run_together
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, NetworkEnd
+from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd
+from momlint.readers.inputs.addresses.places import place_of
+from momlint.readers.inputs.model import Workspace
 
+_MISSED_NAMES = ("no-such-host", "no-such-pod", "no-such-service", "own-container")
 End_co = TypeVar("End_co", bound=NetworkEnd, covariant=True)
 
 
@@ -51,3 +56,26 @@ def broken_connection(source: PackagedEnd, target: PackagedBroker, path: Network
     own, broker = source.endpoint, target.endpoint.broker
     is_foreign = isinstance(own, BrokerEndpoint) and not own.broker.family.connects_to(broker.family)
     return Resolution("foreign" if is_foreign else "found", (broker.id,), path=path)
+
+
+def misses_name(resolution: Resolution) -> bool:
+    """Return whether an address only means its target, because the host itself leads to no broker."""
+    return resolution.path is not None and reason_of(resolution.path.reason) in _MISSED_NAMES
+
+
+def client_end(broker: BrokerEndpoint, application: Application, workspace: Workspace) -> ClientEnd:
+    """Return the container of a broker as a client that has the sessions of `application`."""
+    assert broker.home is not None
+    pod = broker.placement.pod if broker.placement else None
+    return ClientEnd(
+        slot=broker.slot,
+        variant=broker.variant,
+        folders=broker.folders,
+        name=broker.name,
+        home=broker.home,
+        service=broker.service,
+        other_services=broker.home.named,
+        application=application,
+        place=place_of(broker.slot, broker.variant, workspace.root_of(broker.slot)),
+        namespace=pod.namespace.name if pod else "",
+    )

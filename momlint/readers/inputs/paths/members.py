@@ -20,12 +20,11 @@ from momlint.model.network.locations import TOP
 from momlint.model.network.peers import EXTERNAL, PeerKey, Resolution
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.model import Service
-from momlint.readers.inputs.addresses.cluster_servers import runs_in_container
 from momlint.readers.inputs.addresses.dials import Answer, Dial, Purpose
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd
+from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, runs_in_container
 from momlint.readers.inputs.addresses.places import place_of
 from momlint.readers.inputs.addresses.resolving import AddressIndex
-from momlint.readers.inputs.paths.ends import Packaged
+from momlint.readers.inputs.paths.ends import Packaged, client_end
 from momlint.readers.inputs.paths.refining import NetworkPaths
 from momlint.readers.inputs.paths.repository import Repository
 
@@ -57,7 +56,7 @@ def _resolved(
 ) -> Iterator[tuple[PeerKey, Resolution]]:
     assert server.packaged is not None
     family = server.broker.family
-    client = client_end(server, Application(server.name or "", server.packaged, TOP, ()), repository)
+    client = client_end(server, Application(server.name or "", server.packaged, TOP, ()), repository.claims.workspace)
     assert family.members is not None
     for address in dict.fromkeys((*addresses.dialled, *addresses.coordinators)):
         if address.unknown or not address.host:
@@ -108,24 +107,6 @@ def _is_selected(service: Service, namespace: str, selectors: Sequence[Mapping[s
     if pod is None or pod.namespace.name != namespace:
         return False
     return any(selector.items() <= pod.labels.items() for selector in selectors)
-
-
-def client_end(server: BrokerEndpoint, application: Application, repository: Repository) -> ClientEnd:
-    """Return the container of a server or a mirror as a client that has the sessions of `application`."""
-    assert server.home is not None
-    pod = server.placement.pod if server.placement else None
-    return ClientEnd(
-        slot=server.slot,
-        variant=server.variant,
-        folders=server.folders,
-        name=server.name,
-        home=server.home,
-        service=server.service,
-        other_services=server.home.named,
-        application=application,
-        place=place_of(server.slot, server.variant, repository.claims.workspace.root_of(server.slot)),
-        namespace=pod.namespace.name if pod else "",
-    )
 
 
 def _is_port_deployed(client: ClientEnd, port: int | None, repository: Repository) -> bool:

@@ -16,9 +16,10 @@ from momlint.base.read_cache import real_path
 from momlint.base.versions import Version
 from momlint.findings import Draft, Place
 from momlint.model.network.addresses import read_address
+from momlint.model.network.applications import is_client_id
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import NodeId
-from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.network.peers import EXTERNAL, PeerKey, Resolution
 from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.load import LoadedTopology, broker_key_place, version_place
 from momlint.model.topology.validation.nearest import broker_hint, name_help
@@ -26,6 +27,7 @@ from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.readers.inputs.joining import DeploymentPart
 from momlint.readers.inputs.model import DeclaredHosts, DeployedClient
 from momlint.readers.inputs.overview import config_paths
+from momlint.readers.inputs.paths.ends import misses_name
 from momlint.readers.inputs.topology_files.manifest import read_version
 from momlint.readers.products.registry import is_cluster_server
 
@@ -51,6 +53,16 @@ class Facts(NamedTuple):
     drafts: Sequence[Draft] = ()
     #: The ids of the configured brokers at each address under ``hosts``.
     hosts: Mapping[tuple[str, int | None], tuple[str, ...]] = {}
+
+    def without_declared(self, peers: Sequence[tuple[PeerKey, Resolution]]) -> tuple[tuple[PeerKey, Resolution], ...]:
+        """Omit the faulty addresses of mirrors that ``hosts`` lists. Their connections are then assumed."""
+        kept = []
+        for (caller, host, port), resolution in peers:
+            is_declared = (host, port) in self.hosts or (host, None) in self.hosts
+            is_faulty = resolution.kind == "closed" or misses_name(resolution)
+            if not (is_declared and is_faulty and is_client_id(caller)):
+                kept.append(((caller, host, port), resolution))
+        return tuple(kept)
 
     def applied_to(self, client: DeployedClient) -> DeployedClient:
         """Return a client whose declared addresses lead to their brokers."""
@@ -169,10 +181,11 @@ def read_facts(
     def resolved(key: PeerKey, resolution: Resolution) -> Resolution:
         source, host, port = key
         name = declared_name(hosts, host, port)
-        if name is None and resolution.kind in _GUESSES:
+        if name is None and (resolution.kind in _GUESSES or misses_name(resolution)):
             name = by_label.get(host) or by_label.get(host.partition(".")[0])
         if name is None:
             return resolution
+        resolution = EXTERNAL if misses_name(resolution) else resolution
         servers = tuple(node.broker for node in configured.get(name, ()) if not node.key and node.broker in linking)
         if not servers:
             return Resolution("declared", (name,), path=resolution.path if resolution.kind == "external" else None)

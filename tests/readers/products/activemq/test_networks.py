@@ -29,7 +29,9 @@ def test_a_declared_queue_needs_a_sufficient_ttl():
         ("MOM803", "error", "b.xml")
     ]
     chain(sections=QUEUE, attributes='networkTTL="2"', excluded=[">"])
-    assert "1 queue reaches its consumers" in verdict(check())
+    text = verdict(check())
+    assert "1 queue reaches its consumers" in text
+    assert "Delivery was not checked" not in text
 
 
 def test_a_queue_that_cannot_be_checked_is_not_proved():

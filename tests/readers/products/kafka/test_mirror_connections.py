@@ -155,6 +155,14 @@ def test_a_service_outside_the_files_does_not_mean_the_other_end(servers):
     assert (faults(report), report.verdict.status) == ([], "proved")
 
 
+@pytest.mark.parametrize("servers", ["eest:9092", "east:9099"])
+def test_a_topology_file_can_declare_an_address(servers):
+    files = sites.dedicated_mirror(Dialling(servers))
+    write(files | {"topology.yaml": files["topology.yaml"] + f"brokers: {{east: {{hosts: ['{servers}']}}}}\n"})
+    report = check()
+    assert (codes(report), report.verdict.status) == ([], "proved")
+
+
 def test_a_file_that_nothing_starts_gets_a_warning_and_no_proof():
     files = sites.dedicated_mirror(Dialling("east:9094"))
     del files["topology.yaml"]

@@ -63,3 +63,31 @@ def test_a_tag_without_a_patch_release_leaves_a_bridge_open():
 def test_a_tag_without_a_patch_release_makes_the_session_of_a_client_an_assumption(version, is_assumed):
     verdict = report_on(SUBSCRIBED, version).verdict
     assert (verdict.status, "client-session" in dict(verdict.assumptions)) == (Status.PROVED, is_assumed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "requirement", ["bell: {publishers: [tower]", "knock: {publishers: [lodge]"], ids=["in", "own"]
+)
+@pytest.mark.parametrize(
+    ("version", "status"), [("2.0.20", Status.FAILED), ("2.0", Status.INCOMPLETE), ("2.1.2", Status.PROVED)]
+)
+def test_a_restart_disconnects_the_subscribers(requirement, version, status):
+    """Mosquitto 2.0.20 delivered none of five messages that its bridge fetched before the subscriber returned."""
+    stored = "persistence true\npersistence_location /mosquitto/data/\n"
+    volumes = "['./{0}.conf:/mosquitto/config/mosquitto.conf', './{0}:/mosquitto/data']"
+    services = "".join(
+        f"  {name}: {{image: 'eclipse-mosquitto:{version}', hostname: {name}, volumes: {volumes.format(name)}}}\n"
+        for name in ("tower", "lodge")
+    )
+    topics = f"topics:\n  {requirement}, subscribers: [lodge], durable: true}}\n"
+    report = check_texts(
+        {
+            "compose.yaml": f"services:\n{services}",
+            "tower.conf": stored + LISTENER,
+            "lodge.conf": f"per_listener_settings true\n{stored}{LISTENER}{BRIDGE}",
+            "topology.yaml": f"momlint: 1\ndeployment: .\n{topics}failures: {{tolerate: {{restarts: 1}}}}\n",
+        }
+    )
+    assert report.verdict.status is status
+    assert [finding.code for finding in alarms(report)] == ["MOM836"] * (status is Status.FAILED)

@@ -48,7 +48,7 @@ DECLARE_LINKS: Final = "to check these flows, declare equivalent `links` in a to
 #: Connect's internal topics before Kafka 4.0, which narrowed the rule to MirrorMaker's own topics.
 _FORMERLY_INTERNAL: Final = ("*-internal", "*.internal")
 #: The default of `topics.exclude`, without the topics that are always internal.
-_EXCLUDED: Final = ("*.replica", "mm2*.internal")
+EXCLUDED_BY_DEFAULT: Final = ("*.replica", "mm2*.internal")
 
 
 class ListValue(NamedTuple):
@@ -388,7 +388,7 @@ class FlowReader(ABC):
             message = phrase("unknown-filter-class")
             self.broker.incomplete(custom.at, message, DECLARE_LINKS, effect=Effect.FILTER)
             return [*filters, Filter("*", "", add, place)] if self.context.widen else []
-        denied = [Token(pattern, place) for pattern in _EXCLUDED if pattern not in internal]
+        denied = [Token(pattern, place) for pattern in EXCLUDED_BY_DEFAULT if pattern not in internal]
         included = [Token("*", place)]
         # Globs that enclose the unknown expressions in the exclude list, and those in the topic list.
         guessed: list[Token] = []
@@ -409,7 +409,7 @@ class FlowReader(ABC):
             denied += guessed
             included = [topic for topic in included if not any(covers(glob, topic.text) for glob, _ in guessed)]
         for pattern, at in _distinct(denied):
-            filters.append(Filter(pattern, "", "", at, denied=True, is_built_in=pattern in _EXCLUDED))
+            filters.append(Filter(pattern, "", "", at, denied=True, is_built_in=pattern in EXCLUDED_BY_DEFAULT))
         # `fix` must not edit a global list for one flow, so such filters are located at the flow.
         is_own = self.has_own_topics(flow)
         return filters + [Filter(pattern, "", add, at if is_own else place) for pattern, at in _distinct(included)]

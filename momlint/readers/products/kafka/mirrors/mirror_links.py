@@ -15,11 +15,12 @@ from typing import TypeAlias
 from momlint.base.components import DisjointSets
 from momlint.base.phrasing import phrase
 from momlint.base.regex import ALPHABET
+from momlint.model.facts.selectors import LinkSelector
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import Filter, NodeId, Route
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.mirrors.flows import MirrorFlow, flows_of
+from momlint.readers.products.kafka.mirrors.flows import EXCLUDED_BY_DEFAULT, MirrorFlow, flows_of
 from momlint.readers.products.kafka.mirrors.globs import covers
 from momlint.readers.products.kafka.mirrors.hosts import SITE, is_local, is_route_to
 from momlint.readers.products.linker import Linker
@@ -56,7 +57,7 @@ def link_flows(linker: Linker, mirrors: Sequence[Broker]) -> tuple[Names, set[st
         broker.routes.clear()
     for linked in flows:
         if linked.runs:
-            linked.broker.routes.append(linked.route)
+            linked.broker.routes.append(linked.route._replace(selector=_own_denials(linked, required_topics)))
     _report_twin_sites(linker.brokers)
     return names, {linked.target for linked in flows}
 
@@ -129,6 +130,20 @@ def _skipped_topics(flow: MirrorFlow, separator: str, required_topics: Sequence[
         patterns += [topic, f"*{separator}{topic}"]  # Earlier flows add their prefixes.
     for pattern in dict.fromkeys(patterns):
         yield Filter(pattern, "", "", flow.route.at, denied=True)
+
+
+def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str]) -> LinkSelector | None:
+    """Explain the filters with which MirrorMaker itself skips topics, if a topology requires any topic."""
+    flow = linked.flow
+    written = {entry.pattern for entry in flow.route.filters if entry.denied and not entry.is_built_in}
+    denied = {entry.pattern for entry in linked.route.filters if entry.denied} - written - {*EXCLUDED_BY_DEFAULT}
+    if not required_topics or not denied:
+        return None
+    skipped = "an internal topic"
+    if flow.separator is not None:
+        skipped += f", or one that has the target's alias `{flow.target}` before a `{flow.separator}`"
+    advice = f"rename the topic, because no filter makes MirrorMaker copy {skipped}"
+    return LinkSelector("MirrorMaker skips this topic", advice, None, frozenset(denied))
 
 
 def _required_topics(linker: Linker) -> list[str]:

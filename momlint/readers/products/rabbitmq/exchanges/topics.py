@@ -6,13 +6,17 @@ part before the routing key is the label.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Final
 
 from momlint.model.network.locations import At
 from momlint.model.network.model import Filter
 from momlint.model.network.topics import EVERYTHING, Covering, Words, quoted
 from momlint.readers.products.rabbitmq.exchanges.routing import Entry, KeyFlow
 from momlint.readers.products.rabbitmq.objects.declarations import BUILT_IN
+
+#: Starts the label of a queue.
+_DEFAULT_EXCHANGE: Final = "amq.default."
 
 
 class Labels:
@@ -29,7 +33,7 @@ class Labels:
         """Return the topic prefix of a publishing target, without a trailing dot."""
         kind, name, key = entry
         if kind == "queue":
-            return "amq.default." + self._queues.write(name)
+            return _DEFAULT_EXCHANGE + self._queues.write(name)
         label = self._exchanges.write(name)
         return label if key is None else f"{label}={_escaped(key, '/')}"
 
@@ -74,6 +78,16 @@ def passes(label: str, flows: Sequence[tuple[KeyFlow, str]], at: At) -> Iterator
                 covering.add(words)
         if covering.add(flow.pattern):
             yield _pass(label, flow.pattern, target, at)
+
+
+def short_passes(label: str, targets: Iterable[str], required: Collection[str], at: At) -> Iterator[Filter]:
+    """Yield the filter for a required topic ``amq.default.QUEUE``, which omits the routing key.
+
+    The key of such a message is the queue's name. `passes` needs a key only to give a message another of the `targets`.
+    """
+    target = next(iter(targets), label)
+    if label.startswith(_DEFAULT_EXCHANGE) and label in required and target != label:
+        yield Filter(label, _DEFAULT_EXCHANGE, f"{target}.", at)
 
 
 def topic_filter(label: str, words: Words) -> str:

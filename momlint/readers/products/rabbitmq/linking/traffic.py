@@ -21,7 +21,7 @@ from momlint.model.network.locations import TOP, At
 from momlint.model.network.model import Filter
 from momlint.model.network.topics import EVERYTHING, Words, covered, literal
 from momlint.readers.products.rabbitmq.exchanges.routing import Entry, KeyFlow, VhostRouting
-from momlint.readers.products.rabbitmq.exchanges.topics import Labels, passes
+from momlint.readers.products.rabbitmq.exchanges.topics import Labels, passes, short_passes
 from momlint.readers.products.rabbitmq.linking.choices import Consumers
 from momlint.readers.products.rabbitmq.linking.peers import VhostId, Wiring
 from momlint.readers.products.rabbitmq.model import rabbit
@@ -67,6 +67,7 @@ class RabbitTraffic:
         #: The exchanges whose bindings were assumed to match every message.
         self.approximated: set[tuple[VhostId, str]] = set()
         self.labels = _labels(wiring)
+        self._required_topics = frozenset(wiring.linker.peers.manifest.topics)
         self.consumers = Consumers(wiring)
         self.routings: dict[VhostId, VhostRouting] = {}
         #: The exchanges that links consume from.
@@ -113,9 +114,9 @@ class RabbitTraffic:
                 if len(targets) > 1 and self._forks(feed.source, targets):
                     self.forked.setdefault(feed.source, feed.name)
                 steps += [(entry, target) for _, target in targets]
-                filters += passes(
-                    self.labels.of(entry), [(flow, self.labels.of(target)) for flow, target in targets], TOP
-                )
+                label, renamed = self.labels.of(entry), [(flow, self.labels.of(target)) for flow, target in targets]
+                filters += passes(label, renamed, TOP)
+                filters += short_passes(label, (name for _, name in renamed), self._required_topics, TOP)
             arrivals = tuple(dict.fromkeys([target for _, target in steps] + [target for _, _, target in conditional]))
             self._messages[feed] = Messages(frozenset(entries), arrivals, filters, steps, conditional)
         return self._messages[feed]

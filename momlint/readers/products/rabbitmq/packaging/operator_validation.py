@@ -15,6 +15,7 @@ from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, number
 from momlint.readers.products.catalogues.resources import resource_problems
 from momlint.readers.products.rabbitmq.packaging.cluster_references import GROUP
+from momlint.readers.products.rabbitmq.packaging.topology_operator import misspelt_uri_keys
 from momlint.source.values import Table, Value, text_at
 
 _DEFAULT_PARTITIONS: Final = 3
@@ -22,14 +23,15 @@ _DEFAULT_PARTITIONS: Final = 3
 
 def operator_problems(resource: KubernetesObject, cluster: KubernetesCluster) -> list[Problem]:
     """Return the problems of a resource with its schema, or else with the operator's rules."""
-    return resource_problems("rabbitmq-operators", GROUP, resource, cluster, _refusals(resource))
+    return resource_problems("rabbitmq-operators", GROUP, resource, cluster, _refusals(resource, cluster))
 
 
-def _refusals(resource: KubernetesObject) -> Iterator[Refusal]:
+def _refusals(resource: KubernetesObject, cluster: KubernetesCluster) -> Iterator[Refusal]:
     spec = resource.body.get("spec")
     if not isinstance(spec, Table):
         return
     yield from _exclusive(spec.get("rabbitmqClusterReference"), "name", "connectionSecret")
+    yield from misspelt_uri_keys(resource, cluster)
     match resource.kind:
         case "Permission" | "TopicPermission":
             yield from _exclusive(spec, "user", "userReference")

@@ -7,11 +7,13 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.base.spelling import most_alike
 from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.formats.kubernetes.admission.refusals import Refusal, is_final
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.mappings import merged
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
-from momlint.source.values import Invalid, Scalar, Table, Value, table_of
+from momlint.source.values import Invalid, Scalar, Table, Value, table_of, text_at
 
 
 class Kind(NamedTuple):
@@ -118,14 +120,31 @@ def _uris(resource: KubernetesObject, cluster: KubernetesCluster, key: str, caus
     if value and ("://" in value.value or value.unset):
         at = value if is_templated else name
         return [at.with_value(uri.strip()) for uri in re.split(r",(?=\s*amqp)", value.value)]
+    if refusal := next(misspelt_uri_keys(resource, cluster), None):
+        raise Invalid(name, refusal.why)
     if secret is None or (is_templated and value is None):
         state = "was not found"
     elif value and value.value.strip():
         state = "is encrypted or is not a URI"
     else:
-        state = "is empty"
+        state = "is missing" if value is None else "is empty"
     causes[variable.value] = phrase("secret-key-unusable", key=key, secret=name.value, state=state)
     return [variable]
+
+
+def misspelt_uri_keys(resource: KubernetesObject, cluster: KubernetesCluster) -> Iterator[Refusal]:
+    """Yield a refusal for each key of a link's URIs that its Secret lacks, if the Secret has a similar one."""
+    keys, name = _URIS.get(resource.kind, ()), text_at(resource.body, "spec", "uriSecret", "name")
+    secret = cluster.find("Secret", name, resource.namespace) if keys else None
+    if secret is None or secret.is_templated or secret.has_other_keys or not is_final(secret):
+        return
+    unread = {key.lower(): key for key in secret.data if key not in keys}
+    for key in keys:
+        if key not in secret.data and (similar := most_alike(key.lower(), unread, alike=0.5)):
+            written = unread[similar]
+            why = phrase("secret-key-misspelt", secret=name, written=written, key=key)
+            at = resource.spec.table("uriSecret").scalar("name") or resource.name
+            yield Refusal(at, why, f"rename the key `{written}` to `{key}`")
 
 
 def _partitions(resource: KubernetesObject, vhost: Scalar, name: Scalar) -> Iterator[ApiRequest]:

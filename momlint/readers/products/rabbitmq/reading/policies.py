@@ -73,23 +73,30 @@ def _report_ignored(
 
 
 def _report_misspelt(broker: BrokerBuilder, vhost: Vhost, policy: RabbitPolicy, used: Collection[str]) -> bool:
-    """Report and return whether a federation policy misses a declared exchange by one typing error (MOM805).
+    """Report and return whether a federation policy misses a declared exchange or queue by one typing error (MOM805).
 
-    Clients may declare a matching exchange at run time. The policy is therefore accepted if any name in the deployment
-    matches it, or if another policy federates the similar exchange.
+    Clients may declare a matching object at run time. The policy is therefore accepted if any name in the deployment
+    matches it, or if another policy federates the similar object.
     """
-    if policy.pattern is None or "exchanges" not in policy.kinds or any(map(policy.pattern.search, used)):
+    if policy.pattern is None or any(map(policy.pattern.search, used)):
         return False
-    for name, exchange in vhost.exchanges.items():
-        is_federated = any(other.federates and other.may_match(name, "exchanges") for other in vhost.policies)
-        if exchange.declared and not exchange.internal and not is_federated:
-            for corrected in respelt(policy.pattern, name):
-                pattern, label = policy.pattern.pattern, "matches no declared exchange"
+    exchanges = (item for item in vhost.exchanges.items() if item[1].declared and not item[1].internal)
+    declared = [(name, "exchanges", exchange.at) for name, exchange in exchanges]
+    declared += ((name, queue.kind, queue.at) for name, queue in vhost.queues.items())
+    for name, kind, at in declared:
+        is_federated = any(other.federates and other.may_match(name, kind) for other in vhost.policies)
+        if kind not in policy.kinds or not policy.affects(kind) or is_federated:
+            continue
+        for corrected in respelt(policy.pattern, name):
+            pattern, noun = policy.pattern.pattern, "exchange" if kind == "exchanges" else "queue"
+            if noun == "exchange":
                 message = phrase("policy-misses-exchange", policy=policy.name, pattern=pattern, name=name)
-                help_ = f"write `{corrected}`; if clients declare a matching exchange at run time, declare it here too"
-                related = broker.related(exchange.at, "this exchange has a similar name")
-                report_idle(broker, policy.pattern_at, message, help_, label, related, key=pattern)
-                return True
+            else:
+                message = phrase("policy-misses-queue", policy=policy.name, pattern=pattern, name=name)
+            help_ = f"write `{corrected}`; if clients declare a matching {noun} at run time, declare it here too"
+            related = broker.related(at, f"this {noun} has a similar name")
+            report_idle(broker, policy.pattern_at, message, help_, f"matches no declared {noun}", related, key=pattern)
+            return True
     return False
 
 

@@ -1,5 +1,7 @@
 """Placement rules. The expected values follow the Kubernetes documentation and the operators' source."""
 
+import re
+
 import pytest
 
 from tests.readers.formats.kubernetes.placement.manifests import (
@@ -24,7 +26,7 @@ from tests.readers.formats.kubernetes.placement.manifests import (
     warnings,
     workload,
 )
-from tests.support.repositories import write
+from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.slow
 
@@ -161,3 +163,20 @@ def test_a_values_file_does_not_show_the_name_of_its_release():
 def test_the_placement_of_other_packaging_is_unknown(document):
     read = placement(document)
     assert (read.unknowns[0].aspects, len(read.unknowns[0].members)) == (("machine", "zone", "drain"), 3)
+
+
+@pytest.mark.slow
+def test_a_large_bundle_is_searched_once_for_all_brokers(monkeypatch):
+    bundle = "description: |\n" + "  a controller may patch it\n" * 1000
+    write({"monitoring/bundle.yaml": bundle})
+    for number in range(4):
+        save(f"site-{number}/cluster.yaml", rabbit(name=f"pottery-{number}"))
+    searched, finditer = [], re.finditer
+
+    def counting(pattern, text, *flags):
+        searched.append(text == bundle and "patch" in pattern)
+        return finditer(pattern, text, *flags)
+
+    monkeypatch.setattr(re, "finditer", counting)
+    check()
+    assert sum(searched) == 1

@@ -110,6 +110,7 @@ def test_scaffolds_are_ignored(change, expected):
     [
         ([], "was not found"),
         ([secret("hub", uri="")], "is empty"),
+        ([secret("hub", password="hunter2")], "is missing"),
         ([secret("hub", uri="hunter2")], "is encrypted or is not a URI"),
     ],
 )
@@ -119,6 +120,14 @@ def test_an_unknown_uri_names_its_secret_key(secrets, state):
     assert finding.message == f"the URI is unknown, because the key `uri` of the Secret `hub` {state}"
     assert "--var hub_uri=" in finding.help
     assert "Proved" in run("check", ".", "--engine", "graph", "--var", "hub_uri=amqp://hub.example")[1]
+
+
+@pytest.mark.parametrize("key", ["url", "URI", "uris"])
+def test_a_secret_with_a_similar_key_creates_no_link(key):
+    uris = secret("hub", **{key: "amqp://user:hunter2@hub.example"})
+    report = checked(uris, topology("Federation", "a", uriSecret={"name": "hub"}))
+    (finding,) = report.findings
+    assert (finding.code, finding.help, report.summary.links) == ("MOM813", f"rename the key `{key}` to `uri`", 0)
 
 
 def test_a_secret_with_the_longest_name_has_a_variable():
