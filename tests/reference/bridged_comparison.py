@@ -41,6 +41,7 @@ UNDECIDED = "MOM901"
 #: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
 HIDDEN_BY = {
     "budget": {"loss", "cut"},
+    "detour": {"loss", "cut"},
     "core-cut": {"loss", "cut", "stranded"},
     "duplicate": {"loop"},
     "partial-loss": {"loss"},

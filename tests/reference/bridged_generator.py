@@ -16,10 +16,12 @@ from tests.reference.bridged_networks import (
     NETWORK_EDITS,
     PROPERTY_EDITS,
     add_connection,
+    add_deduplication,
     add_further_link,
     add_latencies,
     add_link,
     add_parallel_link,
+    add_standbys,
     any_broker,
     remove_link,
     skeleton,
@@ -376,7 +378,7 @@ def is_reduced(seed):
     return seed // 2 % 4 == 3
 
 
-@lru_cache(maxsize=1)
+@lru_cache(maxsize=4)
 def _sound_file(number):
     rng = random.Random(f"sound {number}")
     network_edits, later_edits = _switched_on(NETWORK_EDITS, rng), _switched_on(CLIENT_EDITS, rng)
@@ -424,6 +426,48 @@ def generate(seed):
     while True:
         if faulty := _edited(document, rng, rng.choice(edits), sound=False):
             return faulty
+
+
+def _narrowed_core(document, rng):
+    """Give a link that renames nothing a filter that only the published names match."""
+    links = [link for link in document["links"] if "topics" not in link] or document["links"]
+    link = rng.choice([link for link in links if all(end.startswith("hub") for end in ends_of(link))] or links)
+    link["topics"] = [{"filter": spelt(document, text, link.get("syntax"))} for text in ("a/#", "b/#")]
+
+
+def _any_failure(document, rng):
+    cases, case = as_list(_failures(document).get("tolerate", [])), rng.choice([{"links": 1}, {"brokers": 1}])
+    document["failures"]["tolerate"] = cases if case in cases else [*cases, case]
+
+
+#: The features that seldom meet in a file with one fault.
+COMBINATIONS = [
+    [_renamed_sites, _narrowed_core],
+    [_renamed_sites, remove_link],
+    [add_standbys, _any_failure, _stays_within],
+    [add_deduplication, _any_failure, _hops_within],
+    [add_deduplication, add_further_link, _hop_budget],
+    [_forged_entry, _subscription, _entry_without_publishers],
+    [_renamed_entry, _secret_entry, _never],
+    [_colour, _specification],
+]
+
+
+def combined(seed):
+    """Return a sound file after the edits of one of `COMBINATIONS`. It may have any number of faults."""
+    number, rng = seed // len(COMBINATIONS), random.Random(f"combined {seed}")
+    while True:
+        document = copy.deepcopy(_sound_file(number))
+        if Reference(document).declares_publishers:
+            try:
+                for edit in COMBINATIONS[seed % len(COMBINATIONS)]:
+                    edit(document, rng)
+                list(faults_of(document))
+            except TooLarge:
+                pass
+            else:
+                return document
+        number += 1
 
 
 def features_of(document):

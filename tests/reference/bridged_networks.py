@@ -119,7 +119,7 @@ def add_connection(document, rng):
         rng.choice(document["links"])["connection"] = link["connection"]
 
 
-def _alternatives(document, rng):
+def add_standbys(document, rng):
     for link, _, hub in _uplinks(document):
         if rng.random() < 0.8:
             others = [name for name in _hubs(document) if name != hub]
@@ -129,7 +129,7 @@ def _alternatives(document, rng):
 def _returns(document, rng):
     """State whether the links with standbys return. Mostly they do not."""
     if not any("alternatives" in link for link in document["links"]):
-        _alternatives(document, rng)
+        add_standbys(document, rng)
     for link in document["links"]:
         if "alternatives" in link and rng.random() < 0.8:
             link["returns"] = rng.random() < 0.15
@@ -142,7 +142,7 @@ def _second_uplink(document, rng, link, hub):
     return add_link(document, **({"between": ends} if "between" in link else {"from": ends[0], "to": ends[1]}))
 
 
-def _deduplicated(document, rng):
+def add_deduplication(document, rng):
     for link, _, hub in _uplinks(document):
         if rng.random() < 0.5 and len(document["links"]) < 7:
             _second_uplink(document, rng, link, hub)
@@ -267,12 +267,12 @@ PROPERTY_EDITS = [
 #: Each edit with the share of the files that get it.
 NETWORK_EDITS = [
     (add_further_link, 0.25),
-    (_deduplicated, 0.3),
+    (add_deduplication, 0.3),
     (_choice, 0.2),
     (_choice_key("optional", True), 0.08),
     (_choice_key("fallback", True), 0.08),
     (_choice_key("alternative", "first", "first", "second"), 0.08),
-    (_alternatives, 0.35),
+    (add_standbys, 0.35),
     (_returns, 0.18),
     (add_connection, 0.25),
     (_link_syntax, 0.15),

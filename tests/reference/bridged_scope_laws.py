@@ -16,7 +16,7 @@ from tests.reference.bridged_networks import spelt
 from tests.reference.bridged_topics import Renaming, link_filters
 
 
-def _routes(document):
+def required_routes(document):
     """Return the publisher, the subscriber and the label of each route whose loss momlint would report."""
     (loaded,) = load_source(read_source(text_of(document).encode(), "topology.yaml"))
     relay = relay_of(loaded.topology)
@@ -50,7 +50,8 @@ def _breaks(document, link):
 def breaking_never_helps(document, seed, report):
     """Removing or reversing a link, or narrowing its filter, removes no required route.
 
-    A route may go if its messages needed that link to get their names, or if they still reach its subscriber's broker.
+    A route with a renaming may go if its messages needed that link to get their names, if they passed a broker
+    twice, or if they still reach the subscriber's broker.
     """
     reference, rng = Reference(document), random.Random(seed)
     prefixes = {broker.get("prefix") for broker in document["brokers"].values()}
@@ -61,7 +62,7 @@ def breaking_never_helps(document, seed, report):
     name, replacement = rng.choice([*_breaks(document, link)])
     position = document["links"].index(link)
     broken = document | {"links": [*document["links"][:position], *replacement, *document["links"][position + 1 :]]}
-    before, after = _routes(document), _routes(broken)
+    before, after = required_routes(document), required_routes(broken)
     if before is None or after is None:
         return None
     try:
@@ -77,18 +78,22 @@ def _may_go(before, after, link, source, destination):
     # Demand travels against the messages, so each link can be needed for a renaming.
     if any("demand_hops" in other for other in before.document["links"]):
         return True
-    for publisher in (client for client in before.publishers if client.home == source):
-        for topic in before.messages[publisher]:
-            for arrival in (arrival for run in before.normal.runs(publisher, topic) for arrival in run.copies):
-                is_last_step_renaming = arrival.path and arrival.path[-1].renaming != Renaming()
-                if is_last_step_renaming and any(
-                    before.document["links"][step.number] is link for step in arrival.path
-                ):
-                    return True
-            copies = (arrival for run in after.normal.runs(publisher, topic) for arrival in run.copies)
-            if any(arrival.header.broker == destination for arrival in copies):
-                return True
-    return False
+    for arrival in _arrivals(before, source):
+        links = [before.document["links"][step.number] for step in arrival.path]
+        if arrival.path[-1].renaming != Renaming() and link in links:
+            return True
+        senders = [step.sender for step in arrival.path]
+        if arrival.header.broker == destination and len(set(senders)) < len(senders):
+            return True
+    return any(arrival.header.broker == destination for arrival in _arrivals(after, source))
+
+
+def _arrivals(reference, source):
+    """Yield each copy that a link makes of the messages from one broker."""
+    for publisher in (client for client in reference.publishers if client.home == source):
+        for topic in reference.messages[publisher]:
+            for run in reference.normal.runs(publisher, topic):
+                yield from (arrival for arrival in run.copies if arrival.path)
 
 
 def _with_equivalents(document, rng):

@@ -1,6 +1,6 @@
 """Compares ``check`` with the reference on a series of random bridged files.
 
-python -m tests.reference.bridged_series FIRST COUNT [--shrink]
+python -m tests.reference.bridged_series FIRST COUNT [--combined] [--shrink]
 """
 
 import argparse
@@ -13,7 +13,7 @@ from momlint.base.errors import UsageError
 from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided, text_of
 from tests.reference.bridged_flow import TooLarge
-from tests.reference.bridged_generator import features_of, generate, is_reduced
+from tests.reference.bridged_generator import combined, features_of, generate, is_reduced
 from tests.reference.shrinking import shrunk
 
 
@@ -59,6 +59,7 @@ def parser_of(description):
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("count", type=int, help="the number of files")
     parser.add_argument("--shrink", action="store_true", help="print a shrunk file for each class of disagreement")
+    parser.add_argument("--combined", action="store_true", help="combine features that seldom meet otherwise")
     return parser
 
 
@@ -67,7 +68,8 @@ def run(arguments, compare):
     gc.set_threshold(100_000)  # The collector would spend a tenth of the time on the caches.
     classes, statuses, pairs = Counter(), Counter(), {"sound": set(), "faulty": set()}
     for seed in range(arguments.first, arguments.first + arguments.count):
-        document, group = generate(seed), "faulty" if seed % 2 else "sound"
+        document = combined(seed) if arguments.combined else generate(seed)
+        group = "faulty" if seed % 2 or arguments.combined else "sound"
         report = check(document, reduced=is_reduced(seed))
         statuses[group, "undecided" if is_undecided(report) else report.verdict.status.value] += 1
         pairs[group].update(combinations(sorted(features_of(document)), 2))

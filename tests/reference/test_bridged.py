@@ -6,10 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.reference.bridged import faults_of
+from tests.reference.bridged import Reference, faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided
-from tests.reference.bridged_generator import features_of, generate, is_reduced
+from tests.reference.bridged_generator import combined, features_of, generate, is_reduced
 from tests.reference.bridged_laws import COSTLY_LAWS, LAWS, QUICK_LAWS
+from tests.reference.bridged_scope_laws import required_routes
 from tests.support.budget import examples
 
 #: The number of files in one test.
@@ -101,6 +102,17 @@ def test_check_agrees_with_the_reference_and_the_laws_hold(first):
     assert min(statuses["proved"], statuses["failed"]) > BLOCK / 5
     assert statuses["undecided"] <= BLOCK / 20
     assert len(features) > 60
+
+
+@pytest.mark.slow
+def test_check_requires_the_routes_of_the_reference_where_features_meet():
+    for seed in range(examples(380)):
+        document = combined(seed)
+        assert disagreements(document, check(document, reduced=is_reduced(seed))) == [], seed
+        # These files have several faults, so one loss could stand in for another.
+        ends = {(route.publisher.home, route.subscriber.home) for route in Reference(document).requirements}
+        remote = {(source, destination) for source, destination in ends if source != destination}
+        assert {route[:2] for route in required_routes(document)} == remote, seed
 
 
 def test_a_local_subscription_that_misses_a_part_of_a_publication_withholds_the_proof():

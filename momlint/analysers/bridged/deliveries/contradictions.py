@@ -43,7 +43,7 @@ def without_contradictions(relay: Relay, lost: Sequence[Lost]) -> tuple[list[Los
 
 def _barrier(relay: Relay, ban: Topic, source: int, target: int) -> int | None:
     """Return a forbidden broker between two others, if each chain of links between them passes one."""
-    path = _path(relay, source, target, avoided=())
+    path = [] if target in ban.never else _path(relay, source, target, avoided=())
     forbidden = [broker for broker in path if broker in ban.never]
     return forbidden[0] if forbidden and not _path(relay, source, target, avoided=ban.never) else None
 

@@ -1,0 +1,48 @@
+"""Gives the last of three alike leaves one other property. The reductions check only two leaves that are alike."""
+
+import pytest
+
+from tests.reference.bridged import faults_of
+from tests.reference.bridged_comparison import check, disagreements
+
+EDGES = ["edge1", "edge2", "edge3"]
+#: The keys that the link and the broker of the last edge get. Each breaks delivery or a budget in both directions.
+ODD_KEYS = {
+    "filter": ({"topics": [{"filter": "line/speed"}]}, {}),
+    "denial": ({"topics": [{"filter": "line/#", "deny": True}]}, {}),
+    "added prefix": ({"topics": [{"filter": "line/#", "add": "site/"}]}, {}),
+    "stripped prefix": ({"topics": [{"filter": "line/#", "strip": "line/"}]}, {}),
+    "latency": ({"latency_ms": 50}, {}),
+    "processing time": ({}, {"processing_ms": 50}),
+    "broker prefix": ({}, {"prefix": "site/"}),
+}
+
+
+def fleet(role, link_keys, broker_keys):
+    """Return edges that have one role, behind a hub that leads to the other client."""
+    links = []
+    for ends in (*((edge, "hub") for edge in EDGES), ("hub", "cloud")):
+        tail, head = ends if role == "publishers" else ends[::-1]
+        link = {"id": f"of-{ends[0]}", "from": tail, "to": head, "latency_ms": 1, "topics": [{"filter": "line/#"}]}
+        links.append(link | (link_keys if EDGES[-1] in ends else {}))
+    entry = {"publishers": ["cloud"], "subscribers": ["cloud"], "max_latency_ms": 10} | {role: EDGES}
+    brokers = {name: {} for name in ("cloud", "hub", *EDGES)} | {EDGES[-1]: broker_keys}
+    routing = {"protocol": "relay"}
+    return {"momlint": 1, "brokers": brokers, "routing": routing, "links": links, "topics": {"line/#": entry}}
+
+
+def assert_found(document):
+    assert [*faults_of(document)]
+    assert disagreements(document, check(document, reduced=True)) == []
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("role", ["publishers", "subscribers"])
+@pytest.mark.parametrize("name", ODD_KEYS)
+def test_the_reductions_keep_a_leaf_that_differs(name, role):
+    assert not [*faults_of(fleet(role, {}, {}))]
+    assert_found(fleet(role, *ODD_KEYS[name]))
+
+
+def test_the_reductions_keep_a_leaf_with_another_hop_limit():
+    assert_found(fleet("subscribers", {"max_hops": 1}, {}))
