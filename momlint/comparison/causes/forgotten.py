@@ -41,6 +41,7 @@ def _whole(*names: str) -> re.Pattern[str]:
 def renames_in(hunks: Iterable[Hunk], files: Sequence[str], texts: ChangedTexts) -> list[Rename]:
     """Return the replacements of a word by one that the base lacks in all the `files`."""
     places: dict[tuple[str, str], list[Hunk]] = defaultdict(list)
+    words: dict[tuple[str, str], set[tuple[str, str]]] = defaultdict(set)
     former_text = "\n".join(line for file in files for line in texts.former_lines(file) if not is_comment(line))
     for hunk in hunks:
         if not hunk.is_one_line:
@@ -53,7 +54,16 @@ def renames_in(hunks: Iterable[Hunk], files: Sequence[str], texts: ChangedTexts)
             written = max(new, line[edit.start : edit.end], key=len)
             if written not in former_text or not _whole(written).search(former_text):
                 places[old, new].append(hunk)
-    return [Rename(old, new, tuple(edited)) for (old, new), edited in places.items()]
+                words[old, new].add((edit.former, line[edit.start : edit.end]))
+    present_text = "\n".join(line for file in files for line in texts.lines(file))
+    renames = []
+    for names, edited in places.items():
+        # If the change edits only one word, and that is still in use, its part alone is not meant.
+        word, *other_words = words[names]
+        is_whole_word = not other_words and len(word[0]) > len(names[0]) and _whole(word[0]).search(present_text)
+        old, new = word if is_whole_word else names
+        renames.append(Rename(old, new, tuple(edited)))
+    return renames
 
 
 def _names(edit: WordEdit, line: str) -> tuple[str, str]:

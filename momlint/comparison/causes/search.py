@@ -163,12 +163,9 @@ class Search:
         incomplete = []
         for rename in self._change.renames:
             missed = sorted(self._missed(rename), key=lambda hunk: -clues.rating(hunk))
-            # One edited line is more often a mistake, unless it leaves a dangling use of a name.
-            if len(rename.hunks) == 1 and not _is_slip_or_number(rename) and len(missed) == 1:
-                missed = [*filter(clues.is_at, missed)]
-            elif len(rename.hunks) == 1:
-                continue
-            if missed:
+            # One edited line is a mistake, unless it gives a new name to something with one other use.
+            is_mistake = len(missed) > 1 or clues.is_at(rename.hunks[0]) or _is_slip_or_number(rename)
+            if missed and not (len(rename.hunks) == 1 and is_mistake):
                 incomplete.append((clues.rating(missed[0]), rename, missed))
         incomplete.sort(key=lambda entry: -entry[0])
         for _, rename, missed in incomplete[:_MAX_RENAMES]:
@@ -183,8 +180,9 @@ class Search:
         return tuple(missed_lines(rename, self._change.files, self._change.texts))
 
     def _with_alternative(self, explanation: Explanation) -> Explanation:
-        """Add that the other lines could follow an edited name or number, if that works as well as undoing it."""
-        if explanation.remedy is not Remedy.UNDO:
+        """Add that the uses of an edited name or number could follow it, if that works as well as undoing it."""
+        is_at_use = Clues(explanation.findings, self._change.texts).is_at(explanation.hunks[0])
+        if explanation.remedy is not Remedy.UNDO or is_at_use:
             return explanation
         for rename in self._change.renames:
             if rename.hunks == explanation.hunks and not is_slip(rename.new, rename.old):

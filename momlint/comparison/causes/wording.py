@@ -49,7 +49,7 @@ def cause_of(
     if missed:
         advice += f"; or make the same change in {counted(len(explanation.missed), 'other line')}"
     elif lead.help and (lead.meaning.role is not FindingRole.FAULT or (is_deployment and _is_within(lead, hunk))):
-        advice += f"; otherwise {lead.help}"
+        advice += f"; or {lead.help}"
     return RootCause(quoter.place(hunk, "the change causes this"), advice, suspects=(*missed, *own_place))
 
 

@@ -81,6 +81,14 @@ def test_a_rename_that_misses_a_line():
     assert "change `works` to `plant`" in text_of(report)
 
 
+def test_a_renamed_variable_with_one_use():
+    start_from(VINEYARDS)
+    change(VARIABLES, "uplink_topic", "uplink_pattern")
+    report = compared()
+    assert blocks(report) == ["templates/mosquitto.conf.j2:7"]
+    assert "change `uplink_topic` to `uplink_pattern`" in text_of(report)
+
+
 def test_a_new_port_on_one_side_names_the_other_lines():
     start_from(PUMPS)
     change("works.conf", "1883", "1884")
@@ -151,13 +159,13 @@ def test_a_spent_budget_keeps_the_findings_own_block(monkeypatch):
 def test_the_trials_are_limited(monkeypatch):
     readings = []
     read = Trials.open
-    monkeypatch.setattr(Trials, "open", lambda self, contents: readings.append(contents) or read(self, contents))
+    monkeypatch.setattr(Trials, "open", lambda *arguments: readings.append(arguments) or read(*arguments))
     settings = "".join(f"setting_{number}: 1\n" for number in range(100))
     start_from(VINEYARDS | {VARIABLES: VINEYARDS[VARIABLES] + settings, "momlint.toml": ""})
     change(VARIABLES, ": 1\n", ": 2\n")
     edit({"templates/mosquitto.conf.j2": None})
     assert compared().verdict.status == "failed"
-    assert len(readings) <= searching._MAX_TRIALS + 1
+    assert 0 < len(readings) <= searching._MAX_TRIALS + 1
 
 
 @pytest.mark.parametrize(
