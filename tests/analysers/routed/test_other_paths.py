@@ -52,6 +52,24 @@ def test_a_specification_covers_every_path(text, status, label):
 
 
 @pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("text", "status"),
+    [(NO_TIE.replace("cost: 2", "cost: 0.5"), "failed"), (TIE, "not-proved"), (UPLINKS, "failed"), (NO_TIE, "proved")],
+    ids=["first path", "tie", "uplink", "none"],
+)
+def test_a_specification_covers_normal_operation_beside_a_colour(text, status):
+    text += 'colours: {amber: [bank--public]}\nspecs: [{ctl: "topic = cash & PREMISE -> AG loc != public"}]'
+    for premise, expected in (("TRUE", status), ("colour = normal", status), ("colour = amber", "proved")):
+        assert momlint.check_text(text.replace("PREMISE", premise), engine="graph").verdict.status == expected
+
+
+def test_the_exports_have_normal_operation_beside_a_colour(run):
+    Path("topology.yaml").write_text(TIE + "colours: {amber: [bank--public]}\n")
+    assert "colour normal: nothing has failed" in run("render", "topology.yaml", "--to", "smv").out
+    assert "normal" in run("render", "topology.yaml", "--to", "smt2").out
+
+
+@pytest.mark.every_case
 @pytest.mark.parametrize(("text", "status", "label"), PATHS)
 def test_a_custom_rule_covers_every_path(text, status, label):
     rule = policy("stays-within", brokers=RuleSelector(names=("bank", "private", "spare", "vault")))
