@@ -189,8 +189,11 @@ def _tolerance_as_rules(topology, report):
     cases = case if isinstance(case, list) else [case]
     if len(cases) != 1 or not cases[0] or not cases[0].keys() <= {"links", "brokers", "groups"}:
         return
+    network = RoutedNetwork(topology)
+    # `survives` states its own failures, so it has no equivalent of another colour.
+    other_colours = {name for name, failed in network.colours.items() if failed and failed not in network.tolerated}
     for finding in report.findings:
-        if finding.code in ("MOM502", "MOM510"):
+        if finding.code in ("MOM502", "MOM510") and finding.witness.colour not in other_colours:
             names = list(finding.affected.topics) if finding.affected else []
             yield "survives", cases[0] | ({"topics": {"names": names}} if names else {}), {"fails"}
 

@@ -36,11 +36,11 @@ def find_empty_values(loaded: LoadedTopology) -> Iterator[Draft]:
                 place = Place(number, path, "key", setting=(source.file, key.span))
                 yield empty_requirement(place, key.text, phrase("without-value"), help_)
         for index, link in enumerate(_items(document.find(("links",)))):
-            if (key := _denying_key(link)) is None:
+            if (filters := _denying_key(link)) is None:
                 continue
             syntax = _value(link, "syntax")
             all_topics = _ALL_TOPICS.get(syntax.text if isinstance(syntax, ScalarNode) else loaded.topology.syntax, "#")
-            place = Place(number, ("links", index, "topics"), "key", setting=(source.file, key.span))
+            place = Place(number, ("links", index, "topics"), "key", setting=(source.file, filters.span))
             help_ = f'to pass all other topics, add `"{all_topics}"` as the last filter; or add the filters to pass'
             yield Draft("MOM205", place, phrase("only-denies"), help_)
 
