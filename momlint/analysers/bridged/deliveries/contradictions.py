@@ -15,8 +15,8 @@ from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.model.topology.bans import only_forbids
 from momlint.model.topology.resolved import Topic
-from momlint.model.topology.sharing import only_forbids
 
 
 def without_contradictions(relay: Relay, lost: Sequence[Lost]) -> tuple[list[Lost], list[Draft]]:

@@ -43,8 +43,10 @@ def long_copies(
     """
     arrivals = followed.arrivals
     targets = {number: spots for number, spots in _far_targets(relay, followed, max_hops).items() if routes.get(number)}
-    all_picks = unpicked_arcs(relay, followed.found) if targets else []
-    for source in arrivals.senders if targets else ():
+    if not targets:
+        return
+    all_picks = unpicked_arcs(relay, followed.found)
+    for source in arrivals.senders:
         waiting = {number: spots for number, spots in targets.items() if routes[number] >> source & 1}
         for unpicked in all_picks:
             if not waiting:

@@ -92,7 +92,8 @@ class _Confinement:
                 is_declared = source.publication is None or not relay.publishes_anything
                 overlapping = overlaps.of(source) if is_declared else ()
                 parts = [part._replace(declared_as=entry.name) for entry, part in overlapping]
-                for broker in outside if parts else ():
+            if parts and not is_listed:
+                for broker in outside:
                     place = _publisher_place(relay, source, topics, broker)
                     self._clients[broker].append(_Client(parts[0].label, place, "is published"))
             if len(outside) < len(source.publishers):

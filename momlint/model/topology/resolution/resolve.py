@@ -18,6 +18,7 @@ from momlint.model.facts.forwarding import DEFAULT_KINDS
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
+from momlint.model.topology.bans import unwanted_publishers
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.key_expressions import is_refused
 from momlint.model.topology.membership import ClusterMembership
@@ -44,7 +45,6 @@ from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, r
 from momlint.model.topology.resolution.topics import TopicResolver
 from momlint.model.topology.resolution.unknown import UnknownNames
 from momlint.model.topology.resolved import Topology
-from momlint.model.topology.sharing import unwanted_publishers
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.syntaxes import has_wildcards
 from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
