@@ -141,6 +141,8 @@ def test_fixes_of_random_topologies_lose_no_delivery(tmp_path: Path) -> None:
     ],
 )
 def test_misuse_is_an_error(entry: str, message: str) -> None:
-    (finding,) = lint_bytes(topology(route(f"filter: t/#, {entry}")).encode(), "t.yaml", Options()).findings
+    findings = lint_bytes(topology(route(f"filter: t/#, {entry}")).encode(), "t.yaml", Options()).findings
+    # A list that only denies has a warning of its own.
+    (finding,) = [finding for finding in findings if "deny" not in entry or finding.code != "MOM205"]
     assert finding.code == "MOM102"
     assert message in finding.message

@@ -97,7 +97,8 @@ class _Confinement:
                     place = _publisher_place(relay, source, topics, broker)
                     self._clients[broker].append(_Client(parts[0].label, place, "is published"))
             if len(outside) < len(source.publishers):
-                yield from (part.without(outside) for part in ([source] if selects_everything(self._policy) else parts))
+                selected = [source] if selects_everything(self._policy) else parts
+                yield from (part.without(outside) for part in selected)
 
     def _search(self, sources: list[Requirement]) -> RuleSearch:
         never = ForbiddenBrokers(dict.fromkeys(sorted(self._outside), 0))
