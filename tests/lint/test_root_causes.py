@@ -4,7 +4,6 @@ Each case starts from a sound file, so the line and the right text are known wit
 """
 
 import json
-import re
 import subprocess
 from pathlib import Path
 
@@ -13,7 +12,7 @@ import pytest
 import momlint
 from momlint.lint.causes import replays
 from momlint.report import render
-from momlint.source.patching import Patches
+from tests.lint.causes import annotations, blocks, break_file, follow, only_cause
 from tests.support.repositories import write
 
 pytestmark = pytest.mark.every_case
@@ -88,39 +87,6 @@ failures:
 """,
     "depots.csv": "id,first,second,ms,remark\n1,east,west,3,marker-one\n2,west,north,4,marker-two\n3,north,east,5,\n",
 }
-
-
-def break_file(sound, right, wrong, file="topology.yaml"):
-    """Write the files with one mistake, and return its line."""
-    files = {"topology.yaml": sound} if isinstance(sound, str) else sound
-    assert files[file].count(right) == 1
-    write({**files, file: files[file].replace(right, wrong)})
-    return files[file].partition(right)[0].count("\n") + 1
-
-
-def blocks(report):
-    """Return the location of each error and warning in the text."""
-    return re.findall(r"^(?:error|warning)\[.*\n *--> (.+?:\d+):", render("text", report).text, re.MULTILINE)
-
-
-def annotations(report):
-    commands = re.findall(r"^::(?:error|warning) file=(.*?),line=(\d+)", render("github", report).text, re.MULTILINE)
-    return [f"{file}:{line}" for file, line in commands]
-
-
-def only_cause(report):
-    (cause,) = {finding.root_cause for finding in report.findings if finding.severity != "note"}
-    return cause
-
-
-def follow(cause):
-    """Make the advised edit, and return the new report."""
-    file = Path(cause.edits[0].file)
-    patches = Patches(file.read_bytes())
-    for edit in cause.edits:
-        patches.replace(edit.span, edit.text)
-    file.write_bytes(patches.made())
-    return momlint.check("topology.yaml")
 
 
 MISTAKES = {

@@ -6,7 +6,7 @@ import pytest
 
 import momlint
 from momlint.report import render
-from tests.lint.test_root_causes import blocks, break_file, follow, only_cause
+from tests.lint.causes import blocks, break_file, follow, only_cause
 from tests.support.repositories import write
 
 pytestmark = pytest.mark.every_case

@@ -14,6 +14,7 @@ from typing import Final, TypeAlias
 from momlint.compat.wording import without_lines
 from momlint.findings import Finding, Severity
 from momlint.findings.meaning import FindingRole
+from momlint.model.topology.written_nodes import requirement_path
 
 UNDELIVERED: Final = "MOM803"
 #: The rule, the file and the subject of a finding.
@@ -39,9 +40,7 @@ def routes_of(finding: Finding) -> list[Route]:
     colour = None if finding.data.get("colour") is None else str(finding.data["colour"])
     routes: list[Route] = []
     for publisher, subscriber, place in finding.undelivered:
-        # An edit can change the position of a subscriber in the list of its topic.
-        requirement = place.path[:2] if place.path[:1] == ("topics",) else place.path
-        routes.append(((publisher, subscriber, requirement), colour))
+        routes.append(((publisher, subscriber, requirement_path(place)), colour))
     return routes or [((finding.reason, *finding.data.items()), colour)]
 
 

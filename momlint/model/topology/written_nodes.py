@@ -71,6 +71,16 @@ def label_place(loaded: LoadedTopology, key: Place, label: str) -> Place:
     return Place(key.document, key.path, "value")
 
 
+def written_path(loaded: LoadedTopology, place: Place) -> tuple[str | int, ...]:
+    """Return the keys and positions that lead to a value in its file."""
+    return loaded.origins.written(place).path
+
+
+def requirement_path(place: Place) -> tuple[str | int, ...]:
+    """Return what identifies a subscription after an edit, which can change its position in the list of its topic."""
+    return place.path[:2] if place.path[:1] == ("topics",) else place.path
+
+
 def _children(node: Node | None) -> Iterable[tuple[str | int, ScalarNode | None, Node]]:
     if isinstance(node, MappingNode):
         return [(key.text, key, value) for key, value in node.pairs()]

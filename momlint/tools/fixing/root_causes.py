@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from momlint.findings import Finding
 from momlint.lint import report_on
-from momlint.lint.causes.relaxations.spellings import UNKNOWN_NAMES
 from momlint.lint.causes.symptoms import FAULTS
 from momlint.lint.searches import has_root_causes
 from momlint.lint.trials.comparison import FindingKey, key_of
@@ -20,6 +19,8 @@ from momlint.tools.fixing.trials import MAX_PASSES, FixTrials
 if TYPE_CHECKING:
     from momlint.findings.root_causes import RootCause
     from momlint.tools.fixing.checker import Snapshot
+
+_UNKNOWN_BROKER = "MOM104"
 
 
 def is_searched(state: Snapshot) -> bool:
@@ -37,7 +38,7 @@ def fix_root_causes(trials: FixTrials, state: Snapshot, declined: dict[FindingKe
     options = replace(trials.checker.options, engine="graph", finds_root_causes=True, finds_corrections=False)
     for _ in range(MAX_PASSES):
         trials.left_to_author.clear()
-        if not any(finding.code in FAULTS or finding.code in UNKNOWN_NAMES for finding in state.findings):
+        if not any(finding.code in FAULTS or finding.code == _UNKNOWN_BROKER for finding in state.findings):
             break
         findings = report_on(state.opened, options).findings
         for cause in dict.fromkeys(finding.root_cause for finding in findings):
@@ -76,9 +77,9 @@ def _edited(trials: FixTrials, state: Snapshot, cause: RootCause) -> Snapshot:
     refuse_templated(patches.text.text, patches.made().decode("utf-8-sig"))
     contents = {**state.contents, file: patches.made()}
     opened = trials.checker.open(trials.unit, contents)
-    # A file with an unknown name has no deliveries to keep, and the correction may rename its brokers.
-    has_unknown_name = any(finding.code in UNKNOWN_NAMES for finding in state.findings)
-    if not has_unknown_name and input_loses(state.opened, opened):
+    # A file with an unknown broker has no deliveries to keep, and the correction may rename its brokers.
+    has_unknown_broker = any(finding.code == _UNKNOWN_BROKER for finding in state.findings)
+    if not has_unknown_broker and input_loses(state.opened, opened):
         raise Unpatchable("the edit would stop messages that are delivered now")
     after = trials.checker.check(trials.unit, contents, opened=opened)
     if not is_better(state.findings, after.findings, UNUSED_SUPPRESSIONS):

@@ -45,6 +45,8 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
 
 def missed_cells(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Relaxation]:
     """Yield the spelling that a selector wants, for each cell that is the only one of its finding (MOM113)."""
+    if len(findings) == 1:
+        return  # It is at its cell already, and nothing shows whether the cell or the selector is wrong.
     for finding in findings:
         fields = fields_of(finding.phrase) if finding.reason == "misses-cell" else {}
         meant = fields_of(fields.get("why", "")).get("meant")

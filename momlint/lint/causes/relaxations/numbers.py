@@ -11,7 +11,7 @@ from momlint.findings.root_causes import TextEdit
 from momlint.lint.causes.editing import Act, DataEdit
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.symptoms import Fault
-from momlint.model.topology.written_nodes import value_place
+from momlint.model.topology.written_nodes import value_place, written_path
 
 if TYPE_CHECKING:
     from momlint.lint.causes.symptoms import Estate, Symptoms
@@ -61,7 +61,7 @@ def _smaller(estate: Estate, values: list[tuple[float, Place, str]], usual: Set[
             smaller = f"{number / divisor:g}"
             edit: DataEdit | TextEdit = TextEdit(file, span, smaller)
             if estate.loaded.origins.cell_of(place) is None:
-                edit = DataEdit(file, Act.PUT, estate.loaded.origins.written(place).path, smaller)
+                edit = DataEdit(file, Act.PUT, written_path(estate.loaded, place), smaller)
             tier = Tier.CONCESSION.unless_odd(_is_outlier(number, divisor, usual - {number}))
             rating = 2.5 * share / values[0][0] - divisor / 1000
             yield Relaxation(tier, rating, file, span, (edit,), f"change `{written}` to `{smaller}`", _IS_WRONG)

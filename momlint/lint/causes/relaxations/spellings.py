@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from momlint.base.spelling import WORD
 from momlint.findings.root_causes import TextEdit
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
-from momlint.lint.near_misses import Clues, NearMiss
+from momlint.lint.near_misses import Clues, NearMiss, NearMisses
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
@@ -32,7 +32,10 @@ def relaxations(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Rel
     names += [estate.files.text_at(finding.file, finding.span) for finding in unknown[:_MAX_SPELLINGS]]
     groups = estate.near_misses.ranked(Clues(topics, names, symptoms.cited))
     for rating in (4.0, 1.0):
-        for miss in next(groups)[:_MAX_SPELLINGS]:
+        misses = next(groups)
+        if len(findings) == 1 and unknown:
+            misses = [miss for miss in misses if _is_declaration(miss, unknown[0], estate.near_misses)]
+        for miss in misses[:_MAX_SPELLINGS]:
             edits = tuple(TextEdit(miss.file, span, new) for span, _, new in miss.replacements)
             yield Relaxation(
                 _tier(miss, symptoms),
@@ -44,6 +47,12 @@ def relaxations(symptoms: Symptoms, findings: Sequence[Finding]) -> Iterator[Rel
                 changes_requirement=miss.line in estate.required,
                 correction=miss,
             )
+
+
+def _is_declaration(miss: NearMiss, finding: Finding, near_misses: NearMisses) -> bool:
+    """Return whether a word elsewhere is rarer than the unknown name of a finding, and so more probably wrong."""
+    _, old, new = miss.replacements[0]
+    return miss.line != (finding.file, finding.span.start.line) and near_misses.count(old) < near_misses.count(new)
 
 
 def _tier(miss: NearMiss, symptoms: Symptoms) -> Tier:
