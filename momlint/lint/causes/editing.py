@@ -147,7 +147,8 @@ class Files:
         if root is None or not edits or document.index != original.index:
             return document
         for edit in edits:
-            for path in self.paths_of(original.find(edit.path)) if edit.is_shared else [edit.path]:
+            paths = self.paths_of(original.find(edit.path)) if edit.is_shared else [edit.path]
+            for path in paths:
                 root = _edited(root, path, edit)
         return Tree(root, document.index, document.span)
 

@@ -61,8 +61,9 @@ def _is_elsewhere(cause: RootCause, finding: Finding) -> bool:
     """Return whether the mistake may be at another line than the one that a finding's own fix would edit."""
     if cause.line is not None:
         return True
-    places = (finding, *finding.related) if finding.repair is None else (finding,)
-    own = {(place.file, place.span.start.line) for place in places}
+    own = {(finding.file, finding.span.start.line)}
+    if finding.repair is None:
+        own.update((place.file, place.span.start.line) for place in finding.related)
     return any((suspect.file, suspect.span.start.line) not in own for suspect in cause.suspects)
 
 
