@@ -153,6 +153,8 @@ class Search:
         if others or not hunk.lines:
             return explanation  # All parts of a removal are at one place.
         for part in self._parts(hunk, clues):
+            if hunk.is_one_line and not part.is_one_line:
+                continue  # To remove a rewritten line, or to have both its versions, is no smaller edit.
             narrower = self._undoing((part,), explanation.findings)
             if narrower is not None and narrower.findings == explanation.findings:
                 return self._narrowed(narrower, clues)

@@ -15,7 +15,7 @@ from difflib import SequenceMatcher
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from momlint.comparison.revisions.edited_lines import line_blocks
+from momlint.comparison.revisions.edited_lines import LineBlock, line_blocks
 
 #: A word, a run of spaces or any other character.
 _TOKEN: Final = re.compile(r"[\w-]+|\s+|.")
@@ -23,6 +23,8 @@ _TOKEN: Final = re.compile(r"[\w-]+|\s+|.")
 _ALIKE: Final = 0.55
 #: The lines of a block are paired by their text only if that needs at most this many comparisons.
 _MAX_COMPARISONS: Final = 900
+#: A line that is unlike its old version is divided only into at most this many words.
+_MAX_WORDS: Final = 3
 #: Longer lines are neither compared nor divided into words.
 _MAX_LINE: Final = 2_000
 
@@ -51,36 +53,61 @@ class WordEdit(NamedTuple):
 def hunks_of(file: str, old: Sequence[str], new: Sequence[str]) -> list[Hunk]:
     """Return the hunks that together turn the `new` lines into the `old` ones."""
     hunks: list[Hunk] = []
-    for block in line_blocks(old, new, first=0):
-        if block.is_equal:
-            continue
+    blocks = [block for block in line_blocks(old, new, first=0) if not block.is_equal]
+    moved = _moved_lines(old, new, blocks)
+    for block in blocks:
         old_start, new_start = block.old.start, block.new.start
-        pairs = _pairs(old, block.old, new, block.new)
+        pairs, displaced = _pairs(old, block.old, new, block.new, moved)
         for old_line, new_line in (*pairs, (block.old.stop, block.new.stop)):
-            if old_start < old_line or new_start < new_line:
-                hunks.append(Hunk(file, range(new_start, new_line), tuple(old[old_start:old_line])))
+            rest = Hunk(file, range(new_start, new_line), tuple(old[old_start:old_line]))
+            if rest.lines and rest.text and not displaced.isdisjoint((*rest.text, *new[new_start:new_line])):
+                hunks += _as_addition_and_removal(rest)  # A line that has moved here replaces nothing.
+            elif rest.lines or rest.text:
+                hunks.append(rest)
             if new_line < block.new.stop and old[old_line] != new[new_line]:
                 hunks.append(Hunk(file, range(new_line, new_line + 1), (old[old_line],)))
             old_start, new_start = old_line + 1, new_line + 1
     return hunks
 
 
-def _pairs(old: Sequence[str], old_lines: range, new: Sequence[str], new_lines: range) -> list[tuple[int, int]]:
-    """Pair the lines of a block that resemble each other. The most similar pair divides the rest of the block."""
+def _moved_lines(old: Sequence[str], new: Sequence[str], blocks: Sequence[LineBlock]) -> set[str]:
+    """Return the texts that the change removes at one place and adds at another."""
+    removed = {old[number] for block in blocks for number in block.old}
+    return removed.intersection(new[number] for block in blocks for number in block.new)
+
+
+def _pairs(
+    old: Sequence[str], old_lines: range, new: Sequence[str], new_lines: range, moved: set[str]
+) -> tuple[list[tuple[int, int]], set[str]]:
+    """Pair the lines of a block that resemble each other. Also return the texts that have `moved`, with further ones.
+
+    The most similar pair divides the rest of the block. A line whose twin is on the other side of it has moved too.
+    """
     if len(old_lines) * len(new_lines) > _MAX_COMPARISONS:
-        return [*zip(old_lines, new_lines, strict=True)] if len(old_lines) == len(new_lines) else []
+        return [*zip(old_lines, new_lines, strict=True)] if len(old_lines) == len(new_lines) else [], moved
     rated = []
     for old_line in old_lines:
         for new_line in new_lines:
-            likeness = _likeness(old[old_line], new[new_line])
+            before, after = old[old_line], new[new_line]
+            likeness = 0.0 if before != after and (before in moved or after in moved) else _likeness(before, after)
             if likeness >= _ALIKE:
                 offset = abs((old_line - old_lines.start) - (new_line - new_lines.start))
                 rated.append((-likeness, offset, old_line, new_line))
+    twins: dict[int, int] = {}
     pairs: list[tuple[int, int]] = []
     for _, _, old_line, new_line in sorted(rated):
+        if old_line in twins or new_line in twins.values():
+            continue
+        twins[old_line] = new_line
         if all((old_line - other_old) * (new_line - other_new) > 0 for other_old, other_new in pairs):
             pairs.append((old_line, new_line))
-    return sorted(pairs)
+        else:
+            moved = moved | {old[old_line], new[new_line]}
+    return sorted(pairs), moved
+
+
+def _as_addition_and_removal(hunk: Hunk) -> list[Hunk]:
+    return [Hunk(hunk.file, hunk.lines, ()), Hunk(hunk.file, hunk.lines[:0], hunk.text)]
 
 
 def _likeness(old: str, new: str) -> float:
@@ -111,9 +138,13 @@ def parts_of(hunk: Hunk, new: Sequence[str]) -> list[Hunk]:
         line = new[lines.start]
         edits = word_edits(text[0], line)
         undone = [line[: edit.start] + edit.former + line[edit.end :] for edit in edits]
-        return [Hunk(file, lines, (version,)) for version in undone] if len(edits) > 1 else []
+        words = [Hunk(file, lines, (version,)) for version in undone] if len(edits) > 1 else []
+        if _likeness(text[0], line) >= _ALIKE:
+            return words
+        # One line may have taken the place of an unrelated one.
+        return [*(words if len(words) <= _MAX_WORDS else ()), *_as_addition_and_removal(hunk)]
     if lines and text:
-        return [Hunk(file, lines, ()), Hunk(file, lines[:0], text)]
+        return _as_addition_and_removal(hunk)
     if lines:
         return [Hunk(file, lines[entry], ()) for entry in _entries(new[lines.start : lines.stop])]
     return [Hunk(file, lines, text[entry]) for entry in _entries(text)]

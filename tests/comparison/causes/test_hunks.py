@@ -37,6 +37,12 @@ def test_a_mistake_is_divided_from_the_edits_beside_it():
     ]
 
 
+def test_a_moved_line_is_not_paired_with_a_similar_one():
+    old = ["- [shop, hub]", "- [hub, depot]", "x", "y", "z"]
+    new = ["- [hub, plant]", "x", "y", "z", "- [hub, depot]"]
+    assert Hunk("file", range(1), ("- [hub, depot]",)) not in hunks_of("file", old, new)
+
+
 def test_the_parts_of_a_line_are_its_words():
     parts = parts_of(Hunk("file", range(1), ("link: [a, b]",)), ["link: [x, y]"])
     assert [part.text for part in parts] == [("link: [a, y]",), ("link: [x, b]",)]
