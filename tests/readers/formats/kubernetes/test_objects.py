@@ -174,15 +174,18 @@ def test_services(address, objects, expected):
     assert codes(with_edge(config_map("hub", "edge"), hub, *objects, address=address)) == expected
 
 
-@pytest.mark.parametrize("folder", ["", "other/"])
-def test_short_names_stay_in_their_namespace(folder):
+@pytest.mark.parametrize(
+    ("folder", "expected"), [("", ["MOM801 error", "MOM808 error"]), ("other/", ["MOM815 warning"])]
+)
+def test_short_names_stay_in_their_namespace(folder, expected):
+    """In one project, the name evidently means the other broker. The broken link still counts for the loop."""
     write(
         {
             "a.yaml": dump(*broker("edge", "hub"), namespace="a"),
             f"{folder}b.yaml": dump(*broker("hub", "edge.a"), namespace="b"),
         }
     )
-    assert codes(check()) == ["MOM815 warning"]
+    assert codes(check()) == expected
 
 
 def test_same_name_in_two_namespaces():

@@ -115,7 +115,8 @@ def test_pods_on_the_host_network_may_reach_each_other():
         edge = config_map("edge", "localhost:1883", port=1884), workload("edge", pod=pod)
         return {"all.yaml": dump(*edge, config_map("hub", "localhost:1884"), workload("hub", pod=pod))}
 
-    assert [verdict_of(files()), verdict_of(files(hostNetwork=True))] == ["Proved", "Incomplete"]
+    # In a network of its own, each pod dials itself.
+    assert [verdict_of(files()), verdict_of(files(hostNetwork=True))] == ["Failed", "Incomplete"]
 
 
 @pytest.mark.parametrize(("field", "expected"), [("annotations['bridge']", "Failed"), ("uid", "Incomplete")])
