@@ -107,7 +107,8 @@ def test_a_sample_of_twins_changes_no_verdict_of_normal_operation(monkeypatch: p
     rng, count, failing, decided = random.Random(2), 2_000 if ALL else 50, 0, 0
     for number in range(count):
         relay = random_fleet(rng)
-        full, outcomes = check_requirements(relay), Outcomes(relay, "graph")
+        outcomes = Outcomes(relay, "graph")
+        full = check_requirements(relay, requirements=outcomes.listed.required)
         survival = Survival(outcomes, outcomes.pruner, full, [])
         sampled = survival.normally()
         # The last check covers the requirements that no sample has decided.
