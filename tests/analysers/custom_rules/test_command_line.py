@@ -160,7 +160,7 @@ def test_custom_rules_on_a_bridged_topology(run: Run, here: Path) -> None:
     where = "outside the brokers with tag `eu` (ams1 → nyc1)"
     assert ran.out == f"topology.yaml:23:3: ACME1 error topic `customers` reaches `nyc1`, {where}\n"
     # An unsupported check is undecided, even if MOM901 is not selected.
-    ran = run("check", "topology.yaml", "--select", "ACME3", "--format", "concise")
+    ran = run("check", "topology.yaml", "--select", "ACME2", "--format", "concise")
     assert (ran.code, ran.out) == (3, "")
     (here / "topology.yaml").write_text(text.replace("[pii]", "[public]"))
     assert run("check", "topology.yaml", "--select", "ACME1").code == 0
