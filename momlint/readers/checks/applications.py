@@ -31,7 +31,7 @@ from momlint.model.network.network import Network
 from momlint.model.network.outcomes import ConditionOutcome
 from momlint.model.network.rights import Login
 from momlint.readers.checks.certainty import OTHER_ADDRESS, OTHER_MEMBER, doubt_about, doubted, graded
-from momlint.readers.checks.client_addresses import Attempt, are_fixed, dialled_members
+from momlint.readers.checks.hops.attempts import Attempt, are_fixed, dialled_members
 from momlint.readers.checks.hops.remote import Remotes
 from momlint.readers.checks.hops.sessions import attempts_of, best_outcomes, settings_problem, unusable
 from momlint.readers.checks.hops.starting import start_for_clients

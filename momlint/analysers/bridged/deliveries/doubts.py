@@ -139,7 +139,8 @@ class ClientDoubts:
         sources = {*topic.named_publishers, *(publisher.broker for publisher in topic.clients_in("publishers"))}
         for source in sorted(sources):
             key = whole(relay.language.filter(relay.topology.brokers[source].prefix + topic.filter))
-            for topics in [key] if published is None and not topic.is_filter else published or ():
+            candidates = [key] if published is None and not topic.is_filter else published
+            for topics in candidates or ():
                 example = sets.example(Constrained((key, topics), ()))
                 arrived = [] if example is None else names_on_arrival(relay, sets, example, source, end.broker)
                 required = [name for name in arrived if sets.matches(unread.inside[0], name)]

@@ -354,7 +354,8 @@ class RepairSearch:
         if entry is None or entry.deny:
             kind: Kind = "filter" if entry is None else "denied"
             place = _entry_place(arc) if entry is None else entry.place
-            change = self._change(kind, place, at, arc)._replace(selector=self._selector(arc, entry))
+            change = self._change(kind, place, at, arc)
+            change = change._replace(selector=self._selector(arc, entry))
             yield _Step(self._advance(at, arc.head, unmapped, arc), (*changes, change))
             return
         renamed = entry.renamed(at.topic, glued=self.relay.language.glued)

@@ -13,7 +13,7 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.outcomes import ConditionOutcome, Subject
 from momlint.model.network.rights import RouteVia
 from momlint.readers.checks.certainty import doubted
-from momlint.readers.checks.client_addresses import Attempt
+from momlint.readers.checks.hops.attempts import Attempt
 from momlint.readers.checks.hops.remote import Remotes
 from momlint.readers.checks.hops.sessions import attempts_of, best_outcomes, unusable
 
@@ -41,7 +41,8 @@ def _outcomes(client: Broker, session: ClientSession, remotes: Remotes) -> Itera
     attempts = attempts_of(client, session, remotes, needs_messages=True)
     fault = session.fault or _missing_port(attempts)
     pairing_doubts = [attempt.remote.resolution.doubt for attempt in attempts]
-    for outcome in best_outcomes(attempts) if fault is None else [unusable(client, fault)]:
+    outcomes = best_outcomes(attempts) if fault is None else [unusable(client, fault)]
+    for outcome in outcomes:
         if outcome.problem is not None:
             yield outcome._replace(problem=doubted(outcome.problem, *pairing_doubts, session.doubt))
         elif outcome.condition in _CONDITIONS:

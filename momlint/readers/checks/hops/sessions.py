@@ -11,8 +11,8 @@ from momlint.model.network.applications import ClientSession, SettingsFault
 from momlint.model.network.broker import Broker
 from momlint.model.network.outcomes import ConditionOutcome
 from momlint.readers.checks.certainty import doubted, graded
-from momlint.readers.checks.client_addresses import Attempt
 from momlint.readers.checks.hops.advertising import with_advertised
+from momlint.readers.checks.hops.attempts import Attempt
 from momlint.readers.checks.hops.clients import blaming_port, judge_client
 from momlint.readers.checks.hops.remote import Remotes
 

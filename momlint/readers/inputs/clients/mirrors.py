@@ -80,7 +80,9 @@ def _reached_clusters(client: ClientEnd, index: AddressIndex) -> Iterator[Hashab
             if connection.address is None or connection.address.unknown:
                 continue
             for answer in index.resolve(Dial(client, connection.address, Purpose.CLIENT, session.protocol)):
-                for server in answer.ends if answer.resolution.targets else ():
+                if not answer.resolution.targets:
+                    continue
+                for server in answer.ends:
                     assert isinstance(server, BrokerEndpoint)
                     yield from _cluster_keys(server)
 

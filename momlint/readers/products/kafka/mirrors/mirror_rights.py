@@ -25,13 +25,15 @@ from momlint.source.gaps import Effect
 
 def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]]) -> None:
     """Record the logins of the mirrors at the `clusters`, and deny the topics for which they lack a right."""
+    if not clusters:
+        return
     cluster_of = {server.id: number for number, servers in enumerate(clusters) for server in servers}
 
     @cache
     def accounts_of(number: int) -> ClusterAccounts:
         return ClusterAccounts("", [server.settings_as(KafkaServer) for server in clusters[number]], set())
 
-    for mirror in mirrors if clusters else ():
+    for mirror in mirrors:
         builder, client = linker.by_id[mirror.id], as_client(mirror)
         logins: dict[str, list[tuple[Login, Direction]]] = defaultdict(list)
         for own in link_sessions(mirror):
