@@ -81,11 +81,10 @@ class _Search:
         # One error of input is at its own line, unless a declaration is misspelt. A large estate answers at once.
         may_be_elsewhere = len(findings) > 1 or findings[0].code in UNKNOWN_NAMES
         is_searched = bool(symptoms.samples) or (may_be_elsewhere and self._checks.is_small)
-        if (before := self._checks.before) is None:
+        self.removal = None
+        if not is_searched or self._checks.is_exhausted or (before := self._checks.before) is None:
             return []
         self.removal = Removal(self._estate.topology, findings, self._checks, before)
-        if self._checks.is_exhausted or not is_searched:
-            return []
         replay = Replay(self._checks, before, symptoms)
         relaxations = relaxations_for(symptoms, findings)
         likely = [relaxation for relaxation in relaxations if relaxation.tier is not Tier.GUESS]

@@ -36,6 +36,13 @@ failures:
     e: [{to: c, via: d, colours: [up]}]
 """,
     "MOM802": CASES / "43-nats-leaf-triangle-loop-rejected",
+    "MOM803": """\
+momlint: 1
+brokers: {a: , b: }
+routing: {protocol: relay, syntax: mqtt}
+links: [{from: a, to: b, topics: [{filter: "plnat/#"}]}]
+topics: {plant/t: {publishers: [a], subscribers: [b]}}
+""",
     "MOM805": CASES / "15-mosq-shadowed-mapping",
     "MOM812": """\
 momlint: 1

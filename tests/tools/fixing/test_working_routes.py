@@ -1,5 +1,6 @@
 """`fix` keeps the routes and paths that work, and reports only the findings that are gone."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -39,14 +40,15 @@ failures:
     far: [{to: hub, via: west, colours: [green, red]}]
     leaf: [{to: hub, via: far, colours: [blue]}]
 """
-ONE_WAY_BRIDGE = """\
+MISSPELT_BRIDGE = """\
 momlint: 1
 brokers: [edge, core]
 routing: {protocol: relay, guard: {split_horizon: connection}}
 links:
   - {from: core, to: edge, connection: up, topics: [{filter: "down/#"}]}
+  - {from: edge, to: core, connection: up, topics: [{filter: "uplnk/#"}]}
 topics:
-  up/a: {publishers: [edge], subscribers: [core]}
+  uplink/a: {publishers: [edge], subscribers: [core]}
   down/a: {publishers: [core], subscribers: [edge]}
 """
 
@@ -81,6 +83,13 @@ def test_a_fault_that_a_typo_hid_does_not_block_its_fix(run):
 
 
 def test_a_finding_with_a_new_message_is_not_fixed(run):
-    Path("t.yaml").write_text(ONE_WAY_BRIDGE)
+    def single_points():
+        findings = json.loads(run("check", "t.yaml", "--format", "json").out)["findings"]
+        return [finding["message"] for finding in findings if finding["code"] == "MOM501"]
+
+    Path("t.yaml").write_text(MISSPELT_BRIDGE)
+    before = single_points()
     output = run("fix", "t.yaml").out
     assert ("fixed MOM803" in output, "fixed MOM501" in output) == (True, False)
+    assert len(single_points()) == len(before) == 1
+    assert single_points() != before
