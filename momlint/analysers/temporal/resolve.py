@@ -314,7 +314,7 @@ class _Resolver:
                     raise _error(right.node, phrase("empty-spec-filter"))
                 return TopicMatches(right.node.text)
             if left.kind == "colour":
-                return self.in_colour(right.node)
+                return self.in_colour(right.node, node)
             table = tuple(self.brokers if left.kind == "broker" else self.topics)
             return VariableIn(left.name, frozenset({self.value(left.kind, right.node, table)}))
         if left.kind != right.kind:
@@ -325,13 +325,13 @@ class _Resolver:
             return TruthValue(value=True) if left == right else Same(left.name, right.name)
         raise _error(node, phrase("mixed-topic-models"))
 
-    def in_colour(self, node: NameNode) -> Formula:
+    def in_colour(self, node: NameNode, comparison: Binary) -> Formula:
         """Return the condition that `colour` has a value."""
         intact = self.names.intact
         if node.text == NORMAL and (NORMAL not in self.colours or self.colours[NORMAL] in intact):
             return VariableIn("colour", intact) if self.colours else TruthValue(value=True)
         if not self.colours:
-            raise _error(node, phrase("spec-without-colours"))
+            raise _error(comparison, phrase("spec-without-colours"))
         return VariableIn("colour", frozenset({self.value("colour", node, tuple(self.colours))}))
 
     def value(self, kind: Kind, node: NameNode, table: Sequence[str]) -> int:

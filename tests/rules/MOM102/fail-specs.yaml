@@ -24,4 +24,4 @@ specs:
 # expect: MOM102 13:12-13:14
 # expect: MOM102 17:9-17:13
 # expect: MOM102 18:40-18:42
-# expect: MOM102 19:30-19:36
+# expect: MOM102 19:30-19:42
