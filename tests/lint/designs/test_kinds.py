@@ -80,7 +80,6 @@ MISTAKES = {
     "written prefix": (kafka('{from: a, to: c, topics: [{filter: "*", add: a.}]}'), 5, "remove `add`"),
     "late denial": (kafka('{from: a, to: c, topics: ["*", {filter: x, deny: true}]}'), 5, "move this filter"),
     "hop limit": (kafka("{from: a, to: c, max_hops: 1}"), 5, "takes no `max_hops`"),
-    "forgotten identity": (kafka("{from: a, to: c}", rest=A_TO_C), 5, "add `kind: identity`"),
     "identity both ways": (kafka("{between: [a, c], kind: identity}", rest=A_TO_C), 5, "loop forever"),
     "no syntax": (design("protocol: relay", ['{from: a, to: c, topics: ["x.*"]}']), 2, "add `syntax: kafka`"),
     "other product": (
@@ -103,6 +102,13 @@ def test_one_mistake_gets_one_finding_at_its_line(name, run):
     assert f"--> topology.yaml:{line}:" in block
     assert part in block
     assert not verdict(check("topology.yaml")).startswith("Proved")
+
+
+def test_a_link_without_identity_is_shown_as_a_repair(run):
+    """Nothing marks the link as odd, and the requirement may lack `arrives_as` instead."""
+    (block,) = faults(kafka("{from: a, to: c}", rest=A_TO_C), run)
+    assert "--> topology.yaml:6:" in block
+    assert "add `kind: identity` on line 5" in block
 
 
 def test_a_repeated_leaf_counts_like_any_other(run):
