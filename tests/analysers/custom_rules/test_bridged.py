@@ -142,6 +142,22 @@ def test_hops_within_covers_every_failure(more: str, between_sites: bool, hops: 
     assert [finding.data["takes_hops"] for finding in findings] == ([hops] if hops else [])
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize(("between_sites", "hops"), [(False, [2]), (True, [])])
+def test_a_message_that_returns_under_another_name_stays_at_its_site(between_sites: bool, hops: list[int]) -> None:
+    text = """momlint: 1
+routing: {protocol: relay, syntax: mqtt}
+brokers: [mill, silo]
+links:
+  - {from: mill, to: silo, topics: ["raw/#"]}
+  - {from: silo, to: mill, topics: [{filter: "raw/#", add: stored/}]}
+topics:
+  raw/levels: {publishers: [mill], subscribers: [mill], arrives_as: stored/raw/levels}
+"""
+    findings = checked(text, policy("hops-within", at_most=1, between_sites=between_sites)).findings
+    assert [finding.data["takes_hops"] for finding in findings] == hops
+
+
 def test_hops_within_covers_all_pairs_without_topics() -> None:
     chain = "momlint: 1\nrouting: {product: mosquitto}\nbrokers: [a, b, c]\nlinks: [[a, b], [b, c]]\n"
     (finding,) = checked(chain, policy("hops-within", at_most=1)).findings

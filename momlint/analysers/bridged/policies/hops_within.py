@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
@@ -34,7 +34,7 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     entries = {topic.name: topic for topic in selected_entries(policy, outcomes.relay)}
     routes = [_with_limit(route, policy.at_most) for route in _routes(policy, outcomes, entries)]
     if policy.between_sites:
-        routes = [part for route in routes for part in _between_sites(outcomes.relay, route)]
+        routes = list(_between_sites(outcomes.relay, routes))
     for _ in range(MAX_ROUNDS):
         search = RuleSearch(outcomes, routes)
         state = next((state for state in search.verdicts() if state[1].late), None)
@@ -83,19 +83,26 @@ def _with_limit(route: Requirement, limit: int) -> Requirement:
     return route._replace(topic=topic, never=(), readers=())
 
 
-def _between_sites(relay: Relay, route: Requirement) -> Iterator[Requirement]:
+def _between_sites(relay: Relay, routes: Iterable[Requirement]) -> Iterator[Requirement]:
     """Yield the routes whose ends are at different sites. A broker without a site counts as a site of its own."""
     brokers = relay.topology.brokers
-    by_site: dict[str | None, list[int]] = defaultdict(list)
-    for publisher in route.publishers:
-        by_site[brokers[publisher].site].append(publisher)
-    for site, publishers in by_site.items():
-        remote = tuple(
-            end for end in route.subscribers if site is None or brokers[relay.owners[end.broker]].site != site
-        )
-        writers = tuple(writer for writer in route.writers if brokers[writer.broker].site == site)
-        if remote:
-            yield route._replace(publishers=tuple(publishers), subscribers=remote, writers=writers)
+    # Only a renamed message takes hops to its own broker. Otherwise the publishers without a site can share a route.
+    has_renames = any(entry.add or entry.strip for arc in relay.arcs for entry in arc.entries)
+
+    def site_of(broker: int) -> str | int | None:
+        owner = relay.owners[broker]
+        site = brokers[owner].site
+        return owner if site is None and has_renames else site
+
+    for route in routes:
+        by_site: dict[str | int | None, list[int]] = defaultdict(list)
+        for publisher in route.publishers:
+            by_site[site_of(publisher)].append(publisher)
+        for site, publishers in by_site.items():
+            remote = tuple(end for end in route.subscribers if site is None or site_of(end.broker) != site)
+            writers = tuple(writer for writer in route.writers if site_of(writer.broker) == site)
+            if remote:
+                yield route._replace(publishers=tuple(publishers), subscribers=remote, writers=writers)
 
 
 def _too_long(policy: CustomRule, verdict: DeliveryVerdict, trip: Trip, entries: Mapping[str, Topic]) -> Draft:
