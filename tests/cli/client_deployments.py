@@ -9,7 +9,12 @@ from pathlib import Path
 from tests.run.changed_files import write_files
 
 STRIMZI = "apiVersion: kafka.strimzi.io/v1beta2\n"
-_PLAIN_LISTENER = "      - {name: plain, port: 9093, type: internal, tls: false}\n"
+_AUTHORISATION = "    authorization: {type: simple}\n"
+#: The mirror does not log in.
+_ANONYMOUS_ACCESS = """\
+      - {name: plain, port: 9093, type: internal, tls: false}
+    authorization: {type: simple, superUsers: [ANONYMOUS]}
+"""
 
 
 def kafka(name: str = "bus") -> str:
@@ -172,8 +177,8 @@ spec:
 
 #: An archive that reads the sorter's topic in a second cluster. The mirror's pattern is on line 13.
 MIRRORED = PARCELS | {
-    "kafka.yaml": kafka().replace("    authorization", f"{_PLAIN_LISTENER}    authorization"),
-    "far.yaml": kafka("far").replace("    authorization", f"{_PLAIN_LISTENER}    authorization"),
+    "kafka.yaml": kafka().replace(_AUTHORISATION, _ANONYMOUS_ACCESS),
+    "far.yaml": kafka("far").replace(_AUTHORISATION, _ANONYMOUS_ACCESS),
     "mirror.yaml": MIRROR,
     "archive.yaml": kafka_client("archive", "far", KAFKA_INPUT_TOPIC="bus.parcels.sorted"),
     "archive-user.yaml": user("archive", acl("bus.", "Read", pattern="prefix"), cluster="far"),
