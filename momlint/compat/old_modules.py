@@ -71,6 +71,7 @@ MOVED_MODULES = {
     "momlint.certificates": "momlint.lint.certificate_files",
     "momlint.changes": "momlint.report.change_records",
     "momlint.checks": "momlint.readers.checks",
+    "momlint.checks.client_addresses": "momlint.readers.checks.hops.attempts",
     "momlint.cli.baseline": "momlint.cli.checking.baseline",
     "momlint.cli.bridged": "momlint.cli.queries.bridged",
     "momlint.cli.check": "momlint.cli.checking.check",

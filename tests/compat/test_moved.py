@@ -59,6 +59,7 @@ REMOVED = frozenset(
         "momlint.inputs.formats.kubernetes.registry",
         "momlint.checks.find_missing_rights",
         "momlint.products.activemq.handshakes",
+        "momlint.products.kafka.mirrors.mirror_connections",
         "momlint.products.mqtt.handshakes",
         "momlint.products.nats.handshakes",
         "momlint.products.nats.passwords",
