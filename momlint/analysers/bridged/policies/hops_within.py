@@ -54,7 +54,9 @@ def _routes(policy: CustomRule, outcomes: Outcomes, entries: Mapping[str, Topic]
     """Yield the deliveries of the selected entries, and those of their topics to any other subscriber."""
     relay, has_all = outcomes.relay, selects_everything(policy)
     overlaps = Overlaps(relay, [*entries.values()])
-    for requirement in (required for required in outcomes.listed.required if required.subscribers):
+    for requirement in outcomes.listed.required:
+        if not requirement.subscribers:
+            continue
         if has_all or requirement.entry in entries:
             yield requirement
         else:

@@ -99,7 +99,8 @@ def file_edges(servers: Sequence[BrokerEndpoint]) -> Iterator[tuple[str, str]]:
 def used_slots(sources: Collection[BrokerEndpoint], peers: ClusterPeers) -> set[str]:
     """Return the projects and standalone files that have a server which a mirror among the `sources` reaches."""
     targets: set[str] = set()
-    for mirror in (source for source in sources if source.broker.shares_nodes):
+    mirrors = [source for source in sources if source.broker.shares_nodes]
+    for mirror in mirrors:
         for (caller, _, _), resolution in peers.get(mirror, {}).items():
             # The address of a session may only be meant for its target.
             if caller == mirror.broker.id:

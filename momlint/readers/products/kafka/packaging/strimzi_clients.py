@@ -61,7 +61,9 @@ def worker_settings(cluster: KubernetesCluster, owner: KubernetesObject, client:
     if not own:
         return Table()
     settings = own | {f"producer.{key}": value for key, value in own.items()}
-    settings |= {key: value for key in config if key.startswith("producer.") and (value := stated(config, key))}
+    for key in config:
+        if key.startswith("producer.") and (setting := stated(config, key)):
+            settings[key] = setting
     for field, key, suffix in _WORKER_NAMES:
         default = own[SERVERS].with_value(DEFAULT_GROUPS[owner.kind] + suffix)
         settings[key] = stated(client, field) or stated(config, key) or default
