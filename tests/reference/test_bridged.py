@@ -131,3 +131,19 @@ def test_a_local_subscription_that_misses_a_part_of_a_publication_withholds_the_
     report = check(document)
     assert report.verdict.status.value == "not-proved"
     assert not [*disagreements(document, report)]
+
+
+@pytest.mark.parametrize("published", ["#", "+"])
+def test_no_client_publishes_the_empty_topic_behind_a_prefix(published):
+    document = {
+        "momlint": 1,
+        "brokers": {"hub": {}, "plant": {"prefix": "plant/"}, "cloud": {}},
+        "routing": {"protocol": "relay"},
+        "links": [
+            {"id": "up", "from": "plant", "to": "hub"},
+            {"id": "direct", "from": "plant", "to": "cloud"},
+            {"id": "on", "from": "hub", "to": "cloud", "topics": [{"filter": "#", "strip": "plant/"}]},
+        ],
+        "publications": [{"at": "plant", "filter": published}],
+    }
+    assert disagreements(document, check(document)) == []

@@ -88,6 +88,27 @@ def test_an_unprotected_edge_that_keeps_a_dead_end_of_the_core_is_not_cut_off():
     assert "MOM902" not in codes
 
 
+def test_the_engines_agree_on_the_hops_of_a_tie_between_failover_targets():
+    topology = {
+        "momlint": 1,
+        "brokers": {name: {} for name in ("oslo", "bern", "rome", "riga", "wien")},
+        "links": [{"between": [end, middle]} for end in ("wien", "oslo") for middle in ("bern", "rome")],
+        "routing": {"after_failure": "keep"},
+        "failures": {"tolerate": {"brokers": 2}, "takeover": {"bern": ["oslo"], "riga": ["wien"]}},
+        "topics": {"orders": {"publishers": ["bern"], "subscribers": ["riga"], "max_hops": 1}},
+    }
+    assert "tie-long" in RoutedNetwork(topology).faults()["orders"]
+    codes = {finding.code for finding in checked(topology, "smt").findings}
+    assert "MOM604" in codes
+    assert "MOM902" not in codes
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [101107, 101452])
+def test_a_missing_recovery_table_affects_each_topic_of_a_survives_rule(seed):
+    assert compare(seed).wrong == []
+
+
 def long_form(text):
     """Expand the few short forms that the examples of the rules use."""
     topology = yaml.safe_load(text)

@@ -15,6 +15,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import filterfalse
 from operator import le
 from typing import NamedTuple
 
@@ -125,7 +126,7 @@ class Classes:
 
     def of(self, origin: int) -> Iterator[TopicClass]:
         """Yield the topic classes of the topics published at `origin`. Raises `TooLarge`."""
-        return self.split(origin, self.published(origin))
+        return filterfalse(self._is_empty_topic, self.split(origin, self.published(origin)))
 
     def published(self, origin: int) -> Iterator[Constrained]:
         """Yield the topics of each publication, without those of earlier ones."""
@@ -164,6 +165,24 @@ class Classes:
                 )
                 self.require_few(count, self.looped)
                 yield topic_class
+
+    def _is_empty_topic(self, topic_class: TopicClass) -> bool:
+        """Return whether a class has only its broker's prefix, which a client would have to publish as an empty topic.
+
+        MQTT forbids that topic, but the wildcard of ``site/+`` matches ``site/``.
+        """
+        language, origin = self.relay.language, topic_class.origin
+        prefix = self.relay.topology.brokers[origin].prefix
+        if not prefix or language.syntax != "mqtt" or topic_class.example != language.tokens(prefix):
+            return False
+        wildcards = [language.filter(language.published(prefix, wildcard)) for wildcard in "+#"]
+        for need in self.relay.published_at.get(origin, ()):
+            if need.pattern is None:
+                return False
+            if need.pattern not in wildcards and self.sets.matches(whole(need.pattern), topic_class.example):
+                return False  # A filter with its own syntax gets no prefix.
+        inside, outside = topic_class.topics.rest()
+        return self.sets.example(Constrained(inside, (*outside, whole(exactly(topic_class.example))))) is None
 
     def require_few(self, count: int, looped: int) -> None:
         """Raise `TooLarge` if some topics have too many classes, or too many `looped` ones."""

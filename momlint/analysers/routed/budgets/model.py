@@ -268,6 +268,9 @@ class BudgetModel:
         """Return whether two equally cheap paths may differ in a measure."""
         if self.computes_routes and not self.hub_routed.union(self.static_routes).isdisjoint(self.by_destination):
             return True
+        # A route between failover targets may lose momlint's own path in every failure that needs it.
+        if self.computes_routes and self.topology.takeover and not self.topology.heals:
+            return True
         if self.computes_routes:
             return any(
                 arc.length(measure) * self.arcs[0].cost != self.arcs[0].length(measure) * arc.cost for arc in self.arcs

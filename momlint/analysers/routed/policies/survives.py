@@ -53,8 +53,7 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     for draft in find_failure_not_tolerated.static_route_failures(restricted, tolerate, beyond_promise=False):
         yield _at_first_topic(policy, restricted, draft, requirement)
     if restricted.topology.recovery_rows is not None or restricted.topology.recovery_file is not None:
-        for draft in find_failure_without_scenario.find(restricted):
-            yield _at_first_topic(policy, restricted, draft, requirement)
+        yield from _missing_scenarios(policy, restricted, requirement)
     yield from _lost_messages(policy, restricted, tolerate, requirement)
     covered = _with_covered_colours(restricted, tolerate)
     yield from _lost_after_failover(policy, covered, requirement)
@@ -64,6 +63,15 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     for draft in drafts:
         is_tie = draft.warned or draft.code == "MOM307"
         yield with_tie(policy, _at_first_topic(policy, covered, draft, requirement), needs_tie=is_tie)
+
+
+def _missing_scenarios(policy: CustomRule, restricted: CheckContext, requirement: str) -> Iterator[Draft]:
+    """Report the failures that have no recovery table. Each of them affects every route."""
+    overlay = restricted.overlay
+    pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
+    for draft in find_failure_without_scenario.find(restricted):
+        affected = Affected(restricted.topics_of(pairs), len(pairs))
+        yield _at_first_topic(policy, restricted, replace(draft, affected=affected), requirement)
 
 
 def _with_covered_colours(restricted: CheckContext, promise: Tolerate) -> CheckContext:
