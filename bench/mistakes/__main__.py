@@ -170,11 +170,13 @@ def _in_turns(estates: Sequence[Estate], is_held_out: bool, seed: int) -> Iterat
                     del by_estate[estate]
 
 
-def _print_table(outcomes: Sequence[Outcome]) -> None:
+def _print_table(outcomes: Sequence[Outcome], *, has_base: bool) -> None:
     totals = Counter(outcome.mistake.kind for outcome in outcomes)
     print(f"| Of {len(outcomes)} mistakes | All | " + " | ".join(f"{kind} ({totals[kind]})" for kind in totals) + " |")
     print("|---|" + "--:|" * (1 + len(totals)))
     for row, title in ROWS.items():
+        if row == "base" and not has_base:
+            continue
         counts = Counter(outcome.mistake.kind for outcome in outcomes if row in outcome.rows)
         share = f"{counts.total()} ({counts.total() / len(outcomes):.0%})"
         print(f"| {title} | {share} | " + " | ".join(str(counts[kind]) for kind in totals) + " |")
@@ -203,7 +205,7 @@ def main() -> None:
                 print(estate.name, *mistake[:4], sorted(outcome.rows), outcome.ratio or "", sep=" | ", flush=True)
             if len(outcomes) == arguments.count:
                 break
-    _print_table(outcomes)
+    _print_table(outcomes, has_base=arguments.base)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import momlint
+from bench.mistakes.repositories import FOLDER
 from momlint.lint.causes import replays
 from momlint.report import render
 from tests.lint.causes import annotations, blocks, break_file, follow, only_cause
@@ -307,3 +308,10 @@ def test_fix_leaves_a_latency_to_the_author(run):
     ran = run("fix", "topology.yaml")
     assert "only you know whether the number is a mistake: change `40` to `4` on line 7" in ran.out + ran.err
     assert Path("topology.yaml").read_text() == before
+
+
+@pytest.mark.slow
+def test_the_advised_number_repairs_every_budget_that_the_mistake_breaks():
+    sound = (FOLDER / "bank" / "topology.yaml").read_text(encoding="utf-8")
+    break_file(sound, '"{city}-*"], latency_ms: 1}', '"{city}-*"], latency_ms: 100}')
+    assert follow(only_cause(momlint.check("topology.yaml"))).summary.errors == 0

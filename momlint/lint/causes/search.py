@@ -111,16 +111,29 @@ class _Search:
         partial: list[tuple[int, Relaxation]],
     ) -> list[Repaired]:
         """Return the first relaxation that leaves no fault in its replay and passes a whole check, with its rivals."""
-        for _, tier in groupby(relaxations, key=lambda each: (each.tier, each.changes_requirement)):
-            passing = self._passing(replay, list(tier), partial)
+        for _, group in groupby(relaxations, key=lambda each: (each.tier, each.changes_requirement)):
+            tier = list(group)
+            passing = self._passing(replay, tier, partial)
             for relaxation in passing:
                 if repair := self._verified(relaxation, findings):
+                    repair = self._best_at_place(repair, tier, findings)
                     return [repair, *self._rivals(repair, passing, findings)]
                 if not self._checks.may_check:
                     return []
                 if (refused := self._checks.in_full(relaxation.edits)) is not None:
                     replay.learn(refused)
         return []
+
+    def _best_at_place(self, repair: Repaired, tier: Sequence[Relaxation], findings: Sequence[Finding]) -> Repaired:
+        """Return the edit of the same entry or cell that removes the most findings. A replay has only a sample of them."""
+        for other in tier[tier.index(repair.relaxation) + 1 :]:
+            if all(map(repair.removes, findings)) or not self._checks.has_spare_work:
+                break
+            if (other.file, other.span) == (repair.relaxation.file, repair.relaxation.span):
+                better = self._verified(other, findings)
+                if better is not None and better.removed > repair.removed:
+                    repair = better
+        return repair
 
     def at_correction(self, finding: Finding, repairs: Sequence[Repaired]) -> Finding:
         """Move an undelivered message to a misspelt word or to swapped ends, as `momlint.lint.corrections` would."""
