@@ -5,19 +5,24 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import stat
 import sys
 import threading
 import time
 from collections.abc import Iterable, Iterator
-from typing import Self, TextIO
+from pathlib import PurePath
+from typing import Self, TextIO, TypeAlias
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
 from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.progress import LISTENERS, ProgressStep
-from momlint.base.read_cache import caching, real_path
 from momlint.cli.estimates import Estimate
 
+#: An option that names a file to write, and its value. None means that the option was not given.
+Output: TypeAlias = tuple[str, str | None]
+
+_STDIN_DESCRIPTOR = 0
 #: Seconds before the progress line appears.
 PATIENCE = 1.0
 _REFRESH = 0.25
@@ -61,14 +66,38 @@ def write(text: str, output: str | None = None) -> None:
         raise UsageError(f"the report cannot be written: {getattr(error, 'strerror', None) or error}") from error
 
 
-def refuse_input(option: str, output: str | None, inputs: Iterable[str]) -> None:
-    """Raise `UsageError` if `output`, the value of `option`, would overwrite an input file."""
-    if output is None or not os.path.exists(output):
+def refuse_input(outputs: Iterable[Output], inputs: Iterable[str]) -> None:
+    """Raise `UsageError` if one of the `outputs` would overwrite an input. Every command that writes a file calls this.
+
+    Files are compared by identity, so symbolic and hard links count. An output folder covers everything below it.
+    `inputs` is consumed only if an output exists, and ``-`` in it stands for a file behind standard input.
+    """
+    existing: dict[tuple[int, int], Output] = {}
+    has_folder = False
+    for option, path in outputs:
+        if path is not None and (identity := _identity(path)) is not None:
+            existing.setdefault(identity, (option, path))
+            has_folder = has_folder or os.path.isdir(path)
+    if not existing:
         return
-    with caching():
-        is_input = os.path.realpath(output) in map(real_path, inputs)
-    if is_input:
-        raise UsageError(f"{option}: {output} is read by this run and would be overwritten; choose another file")
+    for file in inputs:
+        folders = map(str, PurePath(os.path.realpath(file)).parents) if has_folder else ()
+        for place in (_STDIN_DESCRIPTOR if file == "-" else file, *folders):
+            if (identity := _identity(place)) is None or identity not in existing:
+                continue
+            option, path = existing[identity]
+            if place not in (file, _STDIN_DESCRIPTOR):
+                raise UsageError(f"{option}: {path} holds {file}, which is read by this run; choose another folder")
+            raise UsageError(f"{option}: {path} is read by this run and would be overwritten; choose another file")
+
+
+def _identity(path: str | int) -> tuple[int, int] | None:
+    """Return the device and inode of a file or folder. Return None if it is missing, or is a device or a pipe."""
+    try:
+        status = os.stat(path)
+    except (OSError, ValueError):
+        return None
+    return (status.st_dev, status.st_ino) if stat.S_ISREG(status.st_mode) or stat.S_ISDIR(status.st_mode) else None
 
 
 def read_stdin(most: int = MAX_MEGABYTES * MEGABYTE) -> bytes:

@@ -104,10 +104,10 @@ def require_writable(option: str, output: str) -> None:
 
 
 def require_certifiable(certificate: str, files: Sequence[str], output: str | None) -> None:
-    """Raise `UsageError` if the run reads standard input or the certificate would overwrite another of its files."""
+    """Raise `UsageError` if the run reads standard input or the report would overwrite the certificate."""
     if discover.STDIN in files:
         raise UsageError("--certificate: a certificate names its files, and standard input has no name")
-    if any(os.path.realpath(certificate) == os.path.realpath(other) for other in [*files, output or ""]):
+    if output is not None and os.path.realpath(certificate) == os.path.realpath(output):
         raise UsageError(f"--certificate: {certificate} is already used by this run; choose another file")
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
-from momlint.cli.console import complain, read_stdin
+from momlint.cli.console import Output, complain, read_stdin, refuse_input
 from momlint.compat.part_names import current_part_name, is_kafka_part
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.opened import Opened
@@ -28,16 +28,26 @@ _CANDIDATES = 10
 
 
 def load(
-    path: str, name: str | None, reading: ReadingOptions, *, tables: bool = True, section: str = "brokers"
+    path: str,
+    name: str | None,
+    reading: ReadingOptions,
+    *,
+    tables: bool = True,
+    section: str = "brokers",
+    outputs: Sequence[Output] = (),
 ) -> LoadedTopology:
     """Load the topology called `name`, or the only one, from a file, a folder or standard input (``-``).
 
     The topology must have the given `section`. With `tables`, also read its recovery table file. Raise `UsageError`
     unless exactly one topology matches. Only `name` selects the topology of a router network's addresses.
+    Also raise it if one of the command's `outputs` would overwrite an input.
     """
     from momlint.analysers.registry import complete
 
-    units = open_all([path], reading)
+    run = run_of([path], reading)
+    units = open_run(run, reading)
+    # Without `tables`, the command may replace the recovery tables.
+    refuse_input(outputs, [*run.files, *run.option_files(), *input_files(units, tables=tables)])
     loaded = [
         candidate
         for opened in units
@@ -72,10 +82,16 @@ def title(name: str) -> str:
 
 
 def load_routed(
-    command: str, path: str, name: str | None, reading: ReadingOptions, *, tables: bool = True
+    command: str,
+    path: str,
+    name: str | None,
+    reading: ReadingOptions,
+    *,
+    tables: bool = True,
+    outputs: Sequence[Output] = (),
 ) -> LoadedTopology:
     """Load a topology for a `command` that follows routing tables. Raise `UsageError` if the topology is bridged."""
-    loaded = load(path, name, reading, tables=tables)
+    loaded = load(path, name, reading, tables=tables, outputs=outputs)
     if loaded.topology is not None and loaded.topology.protocol == "relay":
         raise UsageError(
             f"{shown(path)}: `momlint {command}` does not support bridged topologies; "
@@ -136,6 +152,19 @@ def files_of(units: Sequence[Opened]) -> list[str]:
     """Return the files that the deployments and topologies were read from."""
     files = [source.file for unit in units for loaded in unit.topologies for source in loaded.sources]
     return [*files, *(file for unit in units if unit.deployment for file in unit.deployment.files)]
+
+
+def input_files(units: Sequence[Opened], *, tables: bool = True) -> list[str]:
+    """Return `files_of` some units, the other files that their brokers consult, and their recovery `tables`."""
+    files = files_of(units)
+    for unit in units:
+        for lowered in unit.joined.values():
+            for broker in lowered.network.brokers.values():
+                files += broker.consulted
+        for loaded in unit.topologies:
+            if tables and loaded.topology is not None and loaded.topology.recovery_file is not None:
+                files.append(loaded.topology.recovery_file)
+    return files
 
 
 def run_of(paths: Sequence[str], reading: ReadingOptions) -> Run:

@@ -153,8 +153,7 @@ class Run:
             return []
         workspace, paths = self.options.workspace(), paths_of(self.arguments)
         units = units_of(self.files, workspace, self._kinds, supplements=supplements)
-        if self._base is not None:
-            self._all_units = units
+        self._all_units = units
         if not self.arguments.changed:
             if self.files and not any(map(has_brokers, units)) and not self.failures:
                 self._fail(discover.nothing_found(paths[0]))
@@ -169,12 +168,28 @@ class Run:
         self._keep_index(used)
         return [unit for unit, files in zip(units, used, strict=True) if not changed.isdisjoint(files)]
 
+    def option_files(self) -> list[str]:
+        """Return the files that the run reads because an option or a setting names them."""
+        return [*self._settings_files(), *self.arguments.values]
+
+    def input_files(self) -> Iterator[str]:
+        """Yield the files that the run depends on. The parts of its units are known only after `units`."""
+        yield from self.files
+        yield from self.option_files()
+        for unit in self._all_units:
+            if unit != discover.STDIN:
+                yield from files_of(unit, self.options.workspace())
+
+    def _settings_files(self) -> list[str]:
+        """Return the files that affect every unit."""
+        files = [self.settings.file, baseline_path(self.arguments, self.settings), *self.arguments.var_file]
+        files += [policy.file for policy in self.options.policies]
+        return [file for file in files if file]
+
     def _changed_paths(self) -> set[str] | None:
         """Return the real paths that ``--changed`` names, or None if a change of settings affects everything."""
         paths = paths_of(self.arguments)
-        settings = [self.settings.file, baseline_path(self.arguments, self.settings), *self.arguments.var_file]
-        settings += [policy.file for policy in self.options.policies]
-        if not {os.path.realpath(file) for file in settings if file}.isdisjoint(map(os.path.realpath, paths)):
+        if not set(map(os.path.realpath, self._settings_files())).isdisjoint(map(os.path.realpath, paths)):
             return None
         return changed_paths([*paths, *self._changed_inputs])
 
@@ -366,9 +381,12 @@ def inventory_run(arguments: Arguments, note: Callable[[str], None] = _discard) 
     return Run(arguments, note, config_of(arguments)._replace(baseline=None, jobs=None))
 
 
-def all_findings(
-    arguments: Arguments, folder: str, note: Callable[[str], None], progress: Callable[[str], None]
-) -> Report:
+def baseline_run(arguments: Arguments, note: Callable[[str], None]) -> Run:
+    """Return the run for a new baseline, which ignores the configured one."""
+    return Run(arguments, note, config_of(arguments)._replace(baseline=None))
+
+
+def all_findings(run: Run, folder: str, progress: Callable[[str], None]) -> Report:
     """Return a report whose `known` list has everything that a baseline in `folder` needs.
 
     A finding can supersede others, which appear once it is in the baseline, so this repeats the check until nothing is
@@ -376,7 +394,6 @@ def all_findings(
     """
     from momlint.findings.baseline import of_findings
 
-    run = Run(arguments, note, config_of(arguments)._replace(baseline=None))
     if discover.STDIN in run.files:
         raise UsageError("a baseline cannot refer to standard input; name files or folders")
     findings: list[Finding] = []

@@ -25,6 +25,7 @@ from momlint.analysers.clients.form import (
 )
 from momlint.analysers.temporal.smv_constants import comment
 from momlint.base.rendering import template
+from momlint.findings.masking import mask
 
 #: A value of an array: a constructor of its type.
 Value: TypeAlias = str
@@ -534,7 +535,7 @@ def _literals(asked: dict[str, Value], client: str) -> tuple[str, ...]:
 
 def _word(name: str) -> str:
     """Replace characters other than letters, digits and underscores with underscores."""
-    return re.sub(r"[^A-Za-z0-9_]", "_", name)
+    return re.sub(r"[^A-Za-z0-9_]", "_", mask(name))
 
 
 def _upper(name: str) -> str:
@@ -545,4 +546,4 @@ def _upper(name: str) -> str:
 
 def _comment(text: str) -> str:
     """Make text safe for a comment by removing line breaks and comment delimiters."""
-    return re.sub(r"\(\*|\*\)", "( *", comment(text))
+    return re.sub(r"\(\*|\*\)", "( *", comment(mask(text)))

@@ -5,16 +5,17 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import chain
 
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import counted
 from momlint.base.writing import Rewrite, current_content, rewrite_files
 from momlint.cli import exits
-from momlint.cli.console import Progress, complain
+from momlint.cli.console import Progress, complain, refuse_input
 from momlint.cli.outputs import note_printer
 from momlint.findings.baseline import of_findings, written
 from momlint.run.arguments import Arguments
-from momlint.run.checking import all_findings
+from momlint.run.checking import all_findings, baseline_run
 
 
 def write_baseline(arguments: Arguments, output: str) -> int:
@@ -26,7 +27,9 @@ def write_baseline(arguments: Arguments, output: str) -> int:
     with _writing(output):
         old = current_content(output)
     with Progress(not arguments.quiet) as progress:
-        report = all_findings(arguments, folder, note_printer(arguments), progress)
+        run = baseline_run(arguments, note_printer(arguments))
+        report = all_findings(run, folder, progress)
+    refuse_input([("--output", output)], chain(report.sources, run.input_files()))
     baseline = of_findings(report.known, folder)
     with _writing(output):
         rewrite_files([Rewrite(output, old, written(baseline).encode("utf-8", "backslashreplace"))])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE
@@ -210,12 +211,9 @@ def _output(
     if arguments.notes is not None and form != "text":
         raise UsageError(f"--notes applies only to the text report; --format {form} lists every note")
 
-    baseline = baseline_path(arguments, settings)
-    input_files = [*run.files, *(file for file in (settings.file, baseline) if file is not None)]
-    input_files += [policy.file for policy in options.policies]
-    refuse_input("--output", arguments.output, input_files)
-    for _, file in also:
-        refuse_input("--also", file, input_files)
+    outputs = [("--output", arguments.output), ("--certificate", arguments.certificate)]
+    outputs += [("--also", file) for _, file in also]
+    refuse_input(outputs, run.input_files())
     if arguments.certificate is not None:
         require_certifiable(arguments.certificate, run.files, arguments.output)
     if arguments.fix:
@@ -254,13 +252,12 @@ def _output(
             for other, file in also
         ]
     # The included files are known only after the check.
-    refuse_input("--output", arguments.output, report.sources)
-    refuse_input("--certificate", arguments.certificate, report.sources)
-    for _, file in also:
-        refuse_input("--also", file, report.sources)
+    with paused():
+        refuse_input(outputs, chain(report.sources, run.input_files()))
 
     # Collect the messages for standard error, and choose the exit code.
     remarks = [*dict.fromkeys((*rendered.notices, *(notice for other, _ in extra for notice in other.notices)))]
+    baseline = baseline_path(arguments, settings)
     if baseline is not None:
         remarks += _baseline_notes(baseline, report)
     if report.summary.brokers:

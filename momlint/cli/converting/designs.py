@@ -5,12 +5,13 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
+from momlint.analysers.routed.recovery.quoting import masked_yaml_name
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
 from momlint.base.shell_words import shell_path
 from momlint.cli import exits, topologies
-from momlint.cli.console import complain, write
-from momlint.cli.converting.importing import document_name, quoted
+from momlint.cli.console import complain, refuse_input, write
+from momlint.cli.converting.importing import document_name
 from momlint.cli.converting.link_kinds import kind_lines
 from momlint.cli.converting.references import deployment_key
 from momlint.model.network.export import design_lines
@@ -48,6 +49,7 @@ def import_designs(
             units = [open_unit(deployment, workspace) for deployment in wanted]
         except OSError as error:
             raise UsageError(f"{error.filename or path}: {reason(error)}") from error
+        refuse_input([("--output", output)], [*run.option_files(), *topologies.input_files(units)])
         selected = [part for part in topologies_of(units) if part.brokers]
         if not selected:
             raise topologies.nothing_found(path, "broker configuration to convert")
@@ -62,7 +64,8 @@ def import_designs(
             key = deployment_key(part.opened.deployment, deployments, path, home, workspace)
             title = document_name(part, name, is_alone=len(selected) == 1)
             joined = part.opened.joined[part.loaded.index]
-            documents.append("".join(design_lines(joined, title, key, quoted, kind_lines(joined, quoted))))
+            kinds = kind_lines(joined, masked_yaml_name)
+            documents.append("".join(design_lines(joined, title, key, masked_yaml_name, kinds)))
     write("---\n".join(documents), output)
     return exits.OK
 

@@ -16,9 +16,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 from xml.parsers import expat
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.analysers.routed.recovery.quoting import masked_yaml_name, yaml_name
 from momlint.base.errors import UsageError
 from momlint.cli.converting.plain_graphml import plain_graphml
+from momlint.model.topology.masking import masked_names
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -146,6 +147,7 @@ def _topology(graph: nx.Graph[Any], label: str | None) -> ImportedGraph:
     """
     topology = ImportedGraph()
     names = _names(graph, label)
+    names = dict(zip(names, masked_names(names.values()), strict=True))
     for node, attributes in graph.nodes(data=True):
         name = names[node]
         if not name:
@@ -253,7 +255,7 @@ def _first_line(error: Exception) -> str:
 
 def topology_text(topology: ImportedGraph, name: str) -> Iterator[str]:
     """Yield the text of a topology file with shortest-path routing, in chunks."""
-    yield f"momlint: 1\nname: {yaml_name(name)}\nbrokers:\n"
+    yield f"momlint: 1\nname: {masked_yaml_name(name)}\nbrokers:\n"
     for broker, attributes in topology.brokers.items():
         yield f"  {yaml_name(broker)}:{_flow(attributes, ' {', '}')}\n"
     if topology.links:
@@ -262,7 +264,7 @@ def topology_text(topology: ImportedGraph, name: str) -> Iterator[str]:
         ends = (yaml_name(link.tail), yaml_name(link.head))
         yield "  - {"
         if link.id is not None:
-            yield f"id: {yaml_name(link.id)}, "
+            yield f"id: {masked_yaml_name(link.id)}, "
         yield "from: {}, to: {}".format(*ends) if link.one_way else "between: [{}, {}]".format(*ends)
         yield f"{_flow(link.numbers, ', ', '')}}}\n"
     yield "routing: {protocol: shortest-path}\n"
@@ -273,7 +275,7 @@ def _flow(attributes: Mapping[str, str | float], before: str, after: str) -> str
         return ""
     # momlint preserves 15 significant digits.
     written = (
-        f"{key}: {yaml_name(value) if isinstance(value, str) else format(value, '.15g')}"
+        f"{key}: {masked_yaml_name(value) if isinstance(value, str) else format(value, '.15g')}"
         for key, value in attributes.items()
     )
     return before + ", ".join(written) + after

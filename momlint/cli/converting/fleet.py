@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 
 from momlint.base.errors import UsageError
 from momlint.cli import exits
-from momlint.cli.console import Progress, complain
+from momlint.cli.console import Progress, complain, refuse_input
 from momlint.cli.outputs import note_printer
 from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
@@ -28,7 +29,7 @@ def inventory(
     """Write the inventory tables of the inputs at `paths` and return the exit code."""
     from momlint.run.workers.choose import on_spark
     from momlint.run.workers.guard import DEADLINE, ShardLimits
-    from momlint.run.workers.inventory import check_output, write_inventory
+    from momlint.run.workers.inventory import TABLES, check_output, write_inventory
 
     if discover.STDIN in paths:
         raise UsageError("an inventory cannot read standard input; name files or folders")
@@ -37,6 +38,8 @@ def inventory(
     run = inventory_run(arguments, note_printer(arguments))
     with run.reading():
         units = run.units()
+    # Spark replaces the whole folder of each table.
+    refuse_input([("--output", os.path.join(output, table)) for table in TABLES], run.input_files())
     failures = run.failures
     if units:
         with (

@@ -7,11 +7,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.analysers.routed.recovery.quoting import masked_yaml_name
 from momlint.base.access import read_regular, reason
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
-from momlint.findings.masking import mask, mask_lines, mask_problem
+from momlint.findings.masking import mask_lines, mask_problem
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import classify
 from momlint.readers.inputs.overview import real_location
@@ -37,7 +38,8 @@ def import_files(
     reading: ReadingOptions | None = None,
 ) -> int:
     """Write a topology for each deployment, or for one graph file. Raise `UsageError` for invalid input."""
-    refuse_input("--output", output, [path for path in paths if path != discover.STDIN])
+    outputs = [("--output", output)]
+    refuse_input(outputs, paths)
     path, data = paths[0], None
     # A single file, or standard input, is read as a graph unless momlint recognises it as another input.
     if len(paths) == 1 and (path == discover.STDIN or (os.path.lexists(path) and not os.path.isdir(path))):
@@ -47,8 +49,12 @@ def import_files(
                 raise UsageError("--topology does not apply to a graph; --name sets the topology's name")
             write(_graph(path, data, label, name), output)
             return exits.OK
-    units = topologies.open_all(paths, reading or ReadingOptions(), stdin=data)
-    refuse_input("--output", output, topologies.files_of([unit for unit in units if unit.deployment or unit.joined]))
+    reading = reading or ReadingOptions()
+    run = topologies.run_of(paths, reading)
+    units = topologies.open_run(run, reading, stdin=data)
+    # A topology file without broker files is skipped, so the result of an earlier import may be replaced.
+    converted = [unit for unit in units if unit.deployment or unit.joined]
+    refuse_input(outputs, [*run.option_files(), *topologies.input_files(converted)])
     selected = deployments(units, paths, topology)
     if label is not None:
         raise UsageError("--label is for graphs; these are broker configuration files")
@@ -63,7 +69,8 @@ def import_files(
         joined = deployment.opened.joined[deployment.loaded.index]
         joined = joined._replace(network=replace(joined.network, problems=tuple(_problems(deployment))))
         title = document_name(deployment, name, is_alone=len(selected) == 1)
-        documents.append("".join(topology_lines(joined, title, quoted, codes, kind_lines(joined, quoted))))
+        kinds = kind_lines(joined, masked_yaml_name)
+        documents.append("".join(topology_lines(joined, title, masked_yaml_name, codes, kinds)))
         problems += joined.problems
     write("---\n".join(documents), output)
     for problem in problems[:_MAX_NOTES]:
@@ -79,13 +86,6 @@ def document_name(topology: OpenedTopology, name: str | None, *, is_alone: bool)
     if is_alone:
         return name or min(topology.opened.joined[topology.loaded.index].network.guards)
     return f"{name}/{topology.topology.name}" if name else topology.topology.name
-
-
-def quoted(text: str) -> str:
-    """Return a text from a broker's files as a YAML scalar, with its secrets masked."""
-    from momlint.analysers.routed.recovery.quoting import yaml_name
-
-    return yaml_name(mask(text))
 
 
 def deployments(units: Sequence[Opened], paths: Sequence[str], name: str | None) -> list[OpenedTopology]:

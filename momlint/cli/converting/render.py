@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
-from momlint.cli.console import complain, refuse_input, write
+from momlint.cli.console import complain, write
 from momlint.cli.converting.omissions import with_note, with_omissions
+from momlint.findings.masking import mask
+from momlint.model.topology.masking import masked_topology
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
 
@@ -43,9 +45,9 @@ def render(arguments: RenderArguments) -> int:
         config.choice("--model", arguments.model, MODELS)
     _reject_unused_options(arguments)
     section = "pubsub" if arguments.to == "cub" else "brokers"
-    loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section)
+    outputs = [("--output", arguments.output)]
+    loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section, outputs=outputs)
     assert loaded.topology is not None
-    refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
     write(_text(loaded, loaded.topology, arguments), arguments.output)
     return exits.OK
 
@@ -54,18 +56,19 @@ def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments
     if arguments.to == "cub":
         return _cub(loaded)
     if arguments.to == "yaml":
-        from momlint.analysers.routed.recovery.quoting import yaml_name
+        from momlint.analysers.routed.recovery.quoting import masked_yaml_name
         from momlint.model.topology.long_form import long_form
 
-        return long_form(loaded, yaml_name)
+        return long_form(loaded, masked_yaml_name)
     if arguments.to == "graphml":
         from momlint.cli.converting.exchange import graphml
 
-        return graphml(topology)
+        return graphml(masked_topology(topology))
     if loaded.content:
         raise UsageError(f"--to {arguments.to} does not apply to links that select messages by their content")
     if topology.protocol == "relay":
         return _bridged(loaded, arguments)
+    topology = masked_topology(topology)
     return _smv(topology, arguments) if arguments.to == "smv" else _smt2(topology, arguments)
 
 
@@ -228,7 +231,7 @@ def _smt2(topology: Topology, arguments: RenderArguments) -> str:
     covered = _covered_by_paths(extended) | {"max_latency_ms", "takeover", "uplinks"}
     dests = range(overlay.n)
     if arguments.dest is not None:
-        dest = topologies.broker(topology, arguments.dest, "--dest")
+        dest = topologies.broker(topology, mask(arguments.dest), "--dest")
         queries = [
             replace(query, sources=query.sources[query.dests == dest], dests=query.dests[query.dests == dest])
             for query in queries

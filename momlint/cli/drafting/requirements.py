@@ -15,7 +15,7 @@ from momlint.base.phrasing import listed
 from momlint.base.read_cache import real_path
 from momlint.base.shell_words import shell_path
 from momlint.cli import topologies
-from momlint.cli.console import complain, write
+from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.references import deployment_key, literal
 from momlint.cli.drafting.client_entries import with_clients
 from momlint.cli.drafting.content_entries import content_entries
@@ -149,6 +149,7 @@ def from_brokers(name: str | None, reading: ReadingOptions, file: str = "topolog
 
 def _drafted_file(run: Run, name: str | None, file: str) -> str | None:
     deployments, units = _deployments(run, os.curdir, name)
+    refuse_input([("--force", os.path.basename(file))], [*run.option_files(), *topologies.input_files(units)])
     brokers = [entry for opened in units for entry in census_of(opened) if entry.role is WorkloadRole.BROKER]
     unread = [*map(mask, unchecked_lines(brokers))]
     if unread:

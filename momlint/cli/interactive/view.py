@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import tempfile
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -12,7 +13,7 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits
 from momlint.cli.console import Progress, complain, read_stdin, refuse_input, write
 from momlint.cli.outputs import note_printer
-from momlint.cli.topologies import full_name, index_of
+from momlint.cli.topologies import full_name, index_of, input_files
 from momlint.compat.part_names import current_part_name
 from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
@@ -38,7 +39,8 @@ def view(arguments: Arguments, drawing: Drawing | None) -> int:
         raise UsageError("--from and --to must be used together")
     run = Run(arguments, note_printer(arguments))
     options, files, failures = run.options, run.files, run.failures
-    refuse_input("--output", arguments.output, files)
+    outputs = [("--output", arguments.output)]
+    refuse_input(outputs, run.input_files())
     piped = {}
     if discover.STDIN in files:
         files = [options.stdin_name if file == discover.STDIN else file for file in files]
@@ -55,7 +57,7 @@ def view(arguments: Arguments, drawing: Drawing | None) -> int:
         looking = PageOptions(part=drawing.topology if drawing else None)
         gathered = gather(files, options, piped, wanted, looking=looking, progress=progress)
     gathered.report.failures[:0] = failures
-    refuse_input("--output", arguments.output, gathered.report.sources)
+    refuse_input(outputs, chain(gathered.report.sources, input_files(gathered.places.units)))
     if drawing is None:
         text = page(gathered, title_of(gathered))
     else:

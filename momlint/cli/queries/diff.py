@@ -66,11 +66,10 @@ class _Input(NamedTuple):
 def diff(arguments: DiffArguments) -> int:
     """Write the changes in message flow, and return the exit code."""
     form = config.choice("--format", arguments.form, ("text", "json", "markdown"))
-    refuse_input("--output", arguments.output, arguments.paths)
+    refuse_input([("--output", arguments.output)], arguments.paths)
     with Progress() as progress:
         progress("reading both versions")
         old, new = _open_paths(arguments) if arguments.base is None else _open_revision(arguments, arguments.base)
-        refuse_input("--output", arguments.output, topologies.files_of([*old.units, *new.units]))
         result, comparison = _compare(old, new, arguments, progress)
     for topology in (*old.topologies, *new.topologies):
         if arguments.topology is None or topology.is_called(arguments.topology):
@@ -97,6 +96,8 @@ def _open(
     run = topologies.run_of(paths, reading)
     with reading_all_grants():
         units = topologies.open_run(run, reading, allow_empty=True)
+    if new is None or arguments.base is None:  # The files of a revision are copies.
+        refuse_input([("--output", arguments.output)], [*run.option_files(), *topologies.input_files(units)])
     opened = topologies_of(units)
     for topology in opened:
         complete(topology.loaded)

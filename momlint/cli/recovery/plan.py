@@ -20,7 +20,7 @@ from momlint.base.phrasing import counted
 from momlint.base.shell_words import shell_path
 from momlint.base.writing import Rewrite, require_unchanged, rewrite_files
 from momlint.cli import exits, topologies
-from momlint.cli.console import Progress, complain, refuse_input, write
+from momlint.cli.console import Progress, complain, write
 from momlint.cli.outputs import require_writable
 from momlint.cli.recovery.proof_guard import ProofGuard
 from momlint.readers.inputs.discovery import discover
@@ -84,7 +84,6 @@ def plan(arguments: PlanningArguments) -> int:
     if arguments.in_place:
         return _in_place(arguments, form)
     loaded, topology = _load(arguments.path, arguments)
-    refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
     if parallel:
         write(_plan_in_parallel(arguments, loaded, topology, form).text(loaded))
         return exits.OK
@@ -187,7 +186,6 @@ def _in_place(arguments: PlanningArguments, form: Form) -> int:
         try:
             data = _content(file, arguments.reading.max_bytes)
             loaded, topology = _load(file, arguments)
-            refuse_input("--output", arguments.output, [source.file for source in loaded.sources])
             if len(inputs.files) > 1 and topology.tolerate is None and not topology.colours_declared:
                 complain(f"momlint: {position}{file}: skipped: it declares no failures to plan for")
                 continue
@@ -342,7 +340,8 @@ def _section(
 
 
 def _load(path: str, arguments: PlanningArguments) -> tuple[LoadedTopology, Topology]:
-    loaded = topologies.load_routed("plan", path, arguments.topology, arguments.reading, tables=False)
+    outputs = [("--output", arguments.output)]
+    loaded = topologies.load_routed("plan", path, arguments.topology, arguments.reading, tables=False, outputs=outputs)
     topology = _to_plan(loaded)
     _require_valid(topology, loaded.source.file, bool(loaded.source.problems))
     if topology.table_rows and (topology.colours_declared or topology.tolerate is not None):

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from momlint.analysers.simulation.designs import SimulatedDesign
     from momlint.analysers.simulation.steps import Step
     from momlint.findings import Problem
+    from momlint.model.topology import LoadedTopology
     from momlint.report.options import Format
 
 FORMS = ("text", "json", "csv")
@@ -86,10 +87,7 @@ def _scripted(arguments: Arguments, script: str) -> int:
     from momlint.analysers.simulation.designs import POLICIES, setting_of
     from momlint.analysers.simulation.steps import ScriptNames, read_script
 
-    loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section="sites")
-    input_files = [*(source.file for source in loaded.sources), script]
-    refuse_input("--output", arguments.output, input_files)
-    refuse_input("--plot", arguments.plot, input_files)
+    loaded = _load(arguments, script, section="sites")
     setting = setting_of(loaded)
     names = [setting.policy.name] if arguments.policy is None else [arguments.policy]
     if arguments.all_policies:
@@ -142,10 +140,7 @@ def _failing(arguments: Arguments, script: str) -> int:
     protocols = list(dict.fromkeys(protocols))
     if arguments.until is not None and not 0 < arguments.until <= LATEST:
         raise UsageError(f"--until must be above 0 and at most {LATEST:,.0f}, not {arguments.until:g}")
-    loaded = topologies.load(arguments.path, arguments.topology, arguments.reading)
-    input_files = [*(source.file for source in loaded.sources), script]
-    refuse_input("--output", arguments.output, input_files)
-    refuse_input("--plot", arguments.plot, input_files)
+    loaded = _load(arguments, script, section="brokers")
     topology = topology_of(loaded, colours="pcrt" in protocols)
     text, problems = _text(script, arguments.reading)
     if not problems:
@@ -183,6 +178,13 @@ def _failing(arguments: Arguments, script: str) -> int:
     else:
         write(recovery_reports.as_text(results), arguments.output)
     return exits.OK
+
+
+def _load(arguments: Arguments, script: str, section: str) -> LoadedTopology:
+    """Load the topology with a `section`. Raise `UsageError` if an output would overwrite an input."""
+    outputs = [("--output", arguments.output), ("--plot", arguments.plot)]
+    refuse_input(outputs, [script])
+    return topologies.load(arguments.path, arguments.topology, arguments.reading, section=section, outputs=outputs)
 
 
 def _text(file: str, reading: ReadingOptions) -> tuple[str, Sequence[Problem]]:

@@ -29,6 +29,7 @@ from momlint.lint import (
 )
 from momlint.model.topology import LoadedTopology, Topology
 from momlint.model.topology.files import is_address
+from momlint.model.topology.masking import masked_topology
 from momlint.model.topology.resolved import LinkFilter
 from momlint.readers.inputs.model import Unit, first_file
 from momlint.readers.inputs.opened import Opened
@@ -117,7 +118,7 @@ def _add_opened(tables: FileTables, file: str, opened: Opened) -> None:
     tables.inputs += [
         InputRow(
             file,
-            deployment=overview.name,
+            deployment=mask(overview.name),
             grouped_by=overview.grouped_by,
             input=input_file.file,
             status=input_file.status,
@@ -129,7 +130,7 @@ def _add_opened(tables: FileTables, file: str, opened: Opened) -> None:
     for loaded in opened.topologies:
         if loaded.topology is None:
             continue
-        network = opened.network_name(loaded.topology)
+        network = mask(opened.network_name(loaded.topology))
         _add_topology(tables, file, network, loaded.topology)
         if loaded.topology.protocol == "relay" or loaded.configuration is not None:
             tables.configs += [
@@ -148,7 +149,7 @@ def _add_opened(tables: FileTables, file: str, opened: Opened) -> None:
         else:
             from momlint.run.workers.inventory_pairs import pair_rows
 
-            tables.pairs += pair_rows(file, loaded.topology)
+            tables.pairs += pair_rows(file, masked_topology(loaded.topology))
 
 
 def _add_requirements(tables: FileTables, file: str, report: Report) -> None:
@@ -156,11 +157,11 @@ def _add_requirements(tables: FileTables, file: str, report: Report) -> None:
         tables.requirements.append(
             RequirementRow(
                 file,
-                topic=requirement.topic,
+                topic=mask(requirement.topic),
                 defined_in=requirement.file,
                 line=requirement.line,
                 state=requirement.state.value,
-                reason=requirement.reason or None,
+                reason=mask(requirement.reason) or None,
                 routes=requirement.routes,
                 forbidden=requirement.forbidden,
                 exempt=requirement.exempt,
@@ -180,7 +181,7 @@ def _add_findings(tables: FileTables, report: Report) -> None:
                 finding.rule,
                 severity=finding.severity.value,
                 message=finding.message,
-                topics=tuple(affected.topics) if affected is not None else (),
+                topics=tuple(map(mask, affected.topics)) if affected is not None else (),
                 pairs=affected.pairs if affected is not None else None,
             )
         )
@@ -194,9 +195,9 @@ def _add_topology(tables: FileTables, file: str, network: str, topology: Topolog
                 file,
                 estate=network,
                 broker=mask(broker.id),
-                site=broker.site,
+                site=broker.site and mask(broker.site),
                 address=None if broker.address is None else mask(broker.address),
-                tags=tuple(broker.tags),
+                tags=tuple(map(mask, broker.tags)),
                 processing_ms=broker.processing_ms,
                 availability=broker.availability,
             )
@@ -222,7 +223,7 @@ def _add_topology(tables: FileTables, file: str, network: str, topology: Topolog
             TopicRow(
                 file,
                 estate=network,
-                topic=topic.name,
+                topic=mask(topic.name),
                 publishers=publishers,
                 subscribers=subscribers,
                 max_latency_ms=topic.max_latency_ms,
@@ -233,7 +234,7 @@ def _add_topology(tables: FileTables, file: str, network: str, topology: Topolog
 
 def _add_bridged(tables: FileTables, file: str, opened: Opened, loaded: LoadedTopology, topology: Topology) -> None:
     """Add the link filters and the subscriptions of a bridged topology."""
-    network = opened.network_name(topology)
+    network = mask(opened.network_name(topology))
 
     def location(place: Place) -> tuple[str, int]:
         source, span = real_location(opened, *loaded.locate(place)[:2])

@@ -533,6 +533,7 @@ class SourceLocations:
     """A table of distinct source locations. `spots` holds the file and the 1-based line of each."""
 
     def __init__(self, units: Sequence[Opened] = ()) -> None:
+        self.units = units
         self._units = {id(loaded): unit for unit in units for loaded in unit.topologies}
         self.spots: list[tuple[str, int]] = []
         self._index: dict[tuple[str, int], int] = {}

@@ -14,6 +14,7 @@ def masked(picture: Picture) -> Picture:
     clean = cache(mask)
     return replace(
         picture,
+        name=clean(picture.name),
         brokers=[broker._replace(id=clean(broker.id), about=clean(broker.about)) for broker in picture.brokers],
         links=[link._replace(id=clean(link.id), about=clean(link.about)) for link in picture.links],
         topics=[topic._replace(name=clean(topic.name)) for topic in picture.topics],

@@ -28,7 +28,7 @@ def title_of(gathered: PageContent) -> str:
     if not pictures:
         return "No topology"
     if not kinds:
-        return pictures[0].name if len(pictures) == 1 else counted(len(pictures), "topology", "topologies")
+        return mask(pictures[0].name) if len(pictures) == 1 else counted(len(pictures), "topology", "topologies")
     products = joined(sorted({PRODUCTS[kind].title if kind in PRODUCTS else kind.upper() for kind in kinds}))
     nodes = [
         (loaded.topology.names.shown(broker.id), loaded.topology.names.noun(broker.id))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from momlint.base.escaping import without_commands
+from momlint.findings.masking import mask
 
 #: The characters that separate names in a cell, in addition to white space.
 _SEPARATORS = str.maketrans(dict.fromkeys(";,|", " "))
@@ -60,6 +61,11 @@ def yaml_name(name: str) -> str:
     if _YAML_PLAIN.fullmatch(name) and name not in _YAML_NULL:
         return name
     return '"' + without_commands("".join(map(_yaml_character, name)), "\\x5b") + '"'
+
+
+def masked_yaml_name(name: str) -> str:
+    """Return a text as a single-line YAML scalar, with its secrets masked."""
+    return yaml_name(mask(name))
 
 
 def _yaml_character(character: str) -> str:
